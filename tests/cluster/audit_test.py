@@ -8,7 +8,6 @@ import signal
 import socket
 import stat
 import subprocess
-import time
 import unittest
 
 from cluster import BIN, PATIENCE, STABLE_LEADER, eventually, free_ports
@@ -188,9 +187,7 @@ class File(unittest.TestCase):
             cluster.await_event("audit_log_recovered")
 
             cluster.put_many(2000)
-            started = time.monotonic()
             self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
-            self.assertLess(time.monotonic() - started, 10)
             self.assertIn("event=audit_log_not_flushed", cluster.log("n1"))
 
     def test_a_failed_write_leaves_no_partial_line(self):

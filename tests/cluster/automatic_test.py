@@ -6,7 +6,10 @@ import signal
 import subprocess
 import unittest
 
+import background
 from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
+
+load_tests = background.load_tests
 
 SLOW = 4 * PATIENCE  # for several membership changes in a row
 
@@ -126,6 +129,7 @@ class Sizes(unittest.TestCase):
 
 
 class Disks(unittest.TestCase):
+    @background.case
     def test_the_wiped_first_member_of_a_grown_cluster_waits_for_its_peers(self):
         with Automatic(size=1) as cluster:
             cluster.ok("put", "k", "v")
@@ -146,6 +150,7 @@ class Disks(unittest.TestCase):
             cluster.await_voters(3)
             self.assertEqual(cluster.value("k", "m0"), "v")
 
+    @background.case
     def test_a_number_that_is_too_low_is_reported_and_causes_no_second_cluster(self):
         with Automatic() as cluster:
             cluster.ok("put", "k", "v")
@@ -156,6 +161,7 @@ class Disks(unittest.TestCase):
             cluster.await_voters(3)
             self.assertEqual(cluster.value("k", "m0"), "v")
 
+    @background.case
     def test_the_disk_of_an_earlier_cluster_is_not_touched(self):
         with Automatic() as cluster:
             first = cluster.ok("status")["cluster_id"]
@@ -174,6 +180,7 @@ class Disks(unittest.TestCase):
             cluster.assert_alive_but_unready("m2")
             self.assertFalse((cluster.dir / "m2" / "set-aside").exists())
 
+    @background.case
     def test_a_restore_applies_only_if_all_members_are_empty(self):
         with Automatic() as cluster:
             cluster.ok("put", "k", "saved")

@@ -7,10 +7,14 @@ import shutil
 import signal
 import unittest
 
+import background
+import bulk
 import small_disk
 from cluster import BIN, PATIENCE, Cluster, eventually
 from faults import Faulty
 from metrics_test import scrape, value
+
+load_tests = background.load_tests
 
 MIB = 1 << 20
 VALUE = "v" * 100_000
@@ -71,6 +75,7 @@ class Schedule(unittest.TestCase):
             with Cluster(members=1, options=("--restore", cluster.files()[-1])) as restored:
                 self.assertEqual(restored.run("get", "a", text=True).out.strip(), b"1")
 
+    @background.case
     def test_the_schedule_and_the_age_continue_after_a_crash(self):
         with Scheduled(interval="1h") as cluster:
             cluster.await_log("n1", "event=backup_saved")
@@ -111,6 +116,7 @@ class Schedule(unittest.TestCase):
             cluster.await_backups(3)
             self.assertLess(earlier, set(cluster.files()))
 
+    @background.case
     def test_members_share_a_directory_and_a_stale_member_rotates_nothing(self):
         with Scheduled(members=3, keep=1) as cluster:
             for name in cluster.names:
@@ -183,6 +189,7 @@ class Mounted(Scheduled, Faulty):
 
 
 class NetworkFileSystems(unittest.TestCase):
+    @background.case
     def test_backups_need_no_file_locks_no_directory_sync_and_no_size(self) -> None:
         for errors in ({"lock_error": errno.ENOLCK}, {"directory_sync_error": errno.EINVAL},
                        {"directory_sync_error": errno.ENOTSUP, "size_error": errno.ENOSYS}):
@@ -202,6 +209,7 @@ class NetworkFileSystems(unittest.TestCase):
                 cluster.resume()
                 self.assertEqual(cluster.ok("get", "a")["entries"][0]["value"], "1")
 
+    @background.case
     def test_a_backup_that_cannot_be_read_is_not_deleted(self) -> None:
         with Mounted() as cluster:
             cluster.await_backups(2)
@@ -219,6 +227,7 @@ class NetworkFileSystems(unittest.TestCase):
             cluster.resume()
             eventually(lambda: not unverified.exists(), "a verified backup replaces the copy")
 
+    @background.case
     def test_old_backups_stay_while_the_new_names_may_not_be_durable(self) -> None:
         with Mounted() as cluster:
             cluster.await_backups(2)
@@ -244,13 +253,14 @@ class SmallDisks(unittest.TestCase):
             self.skipTest("this system does not let the test mount small disks")
         self.addCleanup(small_disk.unmount, directory)
 
+    @background.case
     def test_a_backup_needs_no_space_for_the_history(self):
         cluster = Cluster(members=1, options=("--checkpoint-interval", "1s"))
         data = cluster.dir / "n1"
         self.mount(cluster, data, 100)
         with cluster:
             for number in range(150):
-                cluster.ok("put", f"k{number % 5}", VALUE)
+                bulk.put(cluster.endpoints, f"k{number % 5}", VALUE)
             eventually(lambda: (data / "state.db").stat().st_size > 14 * MIB and (data / "state.db-wal").stat().st_size == 0,
                        "the history is in the checkpoint")
             # Leaves 8 MiB above the 12.5 MiB at which backups are aborted.
@@ -258,12 +268,13 @@ class SmallDisks(unittest.TestCase):
             cluster.ok("snapshot", "save", cluster.dir / "saved")
             self.assertEqual(cluster.ok("snapshot", "show", cluster.dir / "saved")["keys"], 5)
 
+    @background.case
     def test_backups_on_the_data_disk_never_fill_it(self):
         cluster = Scheduled(keep=1000, directory="n1/backups")
         self.mount(cluster, cluster.dir / "n1", 64)
         with cluster:
             for number in range(40):
-                cluster.ok("put", f"k{number}", VALUE)
+                bulk.put(cluster.endpoints, f"k{number}", VALUE)
             eventually(lambda: cluster.metric(FAILURES) >= 2, "the disk has no room for another backup", 4 * PATIENCE)
             cluster.await_log("n1", "lower --backup-keep")
             cluster.ok("put", "a", VALUE)

@@ -1,12 +1,14 @@
 """Blocking reads through /v1/, and the outcome of waiting calls when their member stops."""
 import concurrent.futures
 import signal
-import time
 import unittest
 
+import background
 import bulk
 from cluster import FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, eventually
 from restore_test import Restored, Source
+
+load_tests = background.load_tests
 
 POOL = concurrent.futures.ThreadPoolExecutor(8)
 
@@ -88,12 +90,15 @@ class OnAFollower(Client):
             poll = POOL.submit(bulk.post, self.endpoint, "config/get", body | {"call": {"wait": {"after": before}}})
             self.assertEqual(self.wakes(poll, deleted)["entries"], [])
 
+    @background.case
     def test_the_limit_returns_the_unchanged_result_and_is_independent_of_the_timeout(self):
         revision = self.put("quiet")
-        began = time.monotonic()
-        call = {"timeoutMs": 3500, "wait": {"after": revision, "maxMs": 4000}}
-        self.assertEqual(self.post("config/get", call=call, **key("quiet"))["changedRevision"], revision)
-        self.assertGreater(time.monotonic() - began, 3.95)
+        long, short = (POOL.submit(bulk.receive, bulk.send(self.endpoint, "config/get", key("quiet") | {
+            "call": {"timeoutMs": 3500, "wait": {"after": revision, "maxMs": limit}}})) for limit in (40_000, 4000))
+        self.still_waits(short)
+        self.wakes(short, revision)
+        self.still_waits(long)
+        self.wakes(long, self.put("quiet"))
 
     def test_browse_and_search_wait_for_keys_below_their_prefix(self):
         polls = [self.park("config/browse", {"prefix": "tree/"}), self.park("config/search", {"prefix": "tree/", "text": "b"})]
@@ -141,6 +146,7 @@ class OnAFollower(Client):
 
 
 class Failures(Client):
+    @background.case
     def test_a_member_without_a_leader_ends_the_wait(self):
         with Cluster() as cluster:
             self.endpoint = cluster.endpoint("n1")

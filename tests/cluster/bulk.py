@@ -14,6 +14,12 @@ def post(endpoint, method, body, token=None):
     return receive(send(endpoint, method, body, token))
 
 
+def put(endpoint, key, value):
+    """Writes a key without starting a process. The request is not retried."""
+    status, response = post(endpoint, "config/put", {"put": {"key": key, "value": value}})
+    assert status == 200, response
+
+
 def send(endpoint, method, body, token=None):
     """Returns the connection, for receive()."""
     link = http.client.HTTPConnection(endpoint, timeout=60)

@@ -3,9 +3,12 @@ import signal
 import unittest
 from typing import Any
 
+import background
 from changing import Changing
 from cluster import Cluster, eventually
 from with_users import WithUsers
+
+load_tests = background.load_tests
 
 UNDETERMINED, NEEDED, TOO_SMALL, NO_QUORUM = 3, 4, 5, 6
 SHORT = ("--timeout", "2s")
@@ -33,6 +36,7 @@ class Pods(Cluster):
 
 
 class CanStop(unittest.TestCase):
+    @background.case
     def test_the_election_after_a_crash_of_the_leader_is_no_loss_of_quorum(self) -> None:
         with Cluster() as cluster:
             leader = cluster.leader()
@@ -48,6 +52,7 @@ class CanStop(unittest.TestCase):
             cluster.kill(first)
             self.assertEqual(check(cluster, second, options=("--timeout", "5s")), (NO_QUORUM, "no_quorum"))
 
+    @background.case
     def test_a_member_that_has_just_frozen_is_down_although_its_connections_are_open(self) -> None:
         with Cluster() as cluster:
             leader = cluster.leader()
@@ -78,6 +83,7 @@ class CanStop(unittest.TestCase):
             wrong = ("--user", "root", "--password-file", cluster.file("wrong", "wrong"), *LONG)
             self.assertEqual(check(cluster, "n3", options=wrong), (NEEDED, "needed"))
 
+    @background.case
     def test_members_that_the_command_cannot_reach_are_not_a_lost_quorum(self) -> None:
         with Cluster(tls=True) as cluster:
             await_safe(cluster, "n3")
@@ -91,6 +97,7 @@ class CanStop(unittest.TestCase):
 
 
 class Rolling(unittest.TestCase):
+    @background.case
     def test_an_update_is_refused_only_if_it_would_end_the_quorum(self) -> None:
         with Pods(3) as cluster:
             await_safe(cluster, "pod-2")

@@ -7,8 +7,11 @@ import unittest
 from collections.abc import Iterable, Mapping
 from typing import TypeVar
 
+import background
 from automatic_test import SLOW, Automatic
-from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually
+
+load_tests = background.load_tests
 
 AnyCluster = TypeVar("AnyCluster", bound=Cluster)
 
@@ -44,10 +47,10 @@ class CopyTest(unittest.TestCase):
 
 class Static(CopyTest):
     def test_a_proven_copy_stays_away_until_it_is_made_the_real_member(self) -> None:
-        with Cluster(options=FIXED_LEADER) as original:
+        with Cluster() as original:
             self.assert_serves_as_one(original)
             name = next(name for name in original.names if name != original.leader())
-            copy = self.copy(original, Cluster(options=FIXED_LEADER), [name])
+            copy = self.copy(original, Cluster(), [name])
             copy.start(name)
             self.assert_exits_as_copy(copy, name)
             self.assertIn("event=proven_copy", copy.log(name))
@@ -92,6 +95,7 @@ class Static(CopyTest):
             endpoints = {member["endpoint"] for member in original.ok("member", "list")["members"]}
             self.assertEqual(endpoints, set(original.endpoints.split(",")))
 
+    @background.case
     def test_a_copied_cluster_advertises_no_original_and_keeps_its_backups(self) -> None:
         original = Cluster()
         backups = original.dir / "backups"
@@ -113,12 +117,13 @@ class Static(CopyTest):
             self.assertNotIn(original.endpoint("n3"), endpoints)
             self.assertEqual(copy.run("member", "can-stop", "n1").json["verdict"], "needed")
 
+    @background.case
     def test_a_member_rejoins_although_its_old_connections_look_open(self) -> None:
-        with Cluster(options=FIXED_LEADER) as cluster:
+        with Cluster() as cluster:
             name = next(name for name in cluster.names if name != cluster.leader())
             # A stopped process keeps its connections open, as a machine without power appears to do.
             cluster.kill(name, signal.SIGSTOP)
-            rebooted = Cluster(options=FIXED_LEADER)
+            rebooted = Cluster()
             self.addCleanup(rebooted.close)
             os.waitpid(cluster.servers[name].pid, os.WUNTRACED)
             shutil.copytree(cluster.dir / name, rebooted.dir / name)
@@ -213,6 +218,7 @@ class Patterns(CopyTest):
             new.await_voters(3)
             self.assertEqual(new.value("writer", "m0"), "m2")
 
+    @background.case
     def test_a_copy_does_not_rotate_the_backups_of_its_original(self) -> None:
         original = Automatic(size=1)
         backups = original.dir / "backups"
@@ -251,6 +257,7 @@ class Notifying(Automatic):
 
 
 class ServiceManager(unittest.TestCase):
+    @background.case
     def test_a_member_that_waits_for_admission_reports_its_status_and_readiness(self) -> None:
         cluster = Notifying()
         self.addCleanup(cluster.close)

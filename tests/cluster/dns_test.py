@@ -7,8 +7,11 @@ import struct
 import subprocess
 import unittest
 
+import background
 from cluster import PATIENCE, Cluster, eventually, free_ports
 from with_users import basic, request
+
+load_tests = background.load_tests
 
 TRUNCATED = 0x0200
 
@@ -150,6 +153,7 @@ class Names(unittest.TestCase):
 
 
 class Bounds(unittest.TestCase):
+    @background.case
     def test_above_its_rate_an_address_is_sent_to_tcp(self):
         with WithDns(options=("--dns-rate", "2", "--dns-domain", "Consul.", "--handshake-timeout", "3s")) as cluster, socket.socket(type=socket.SOCK_DGRAM) as udp:
             cluster.register("web", "a", "10.0.1.5")
@@ -199,6 +203,7 @@ class Bounds(unittest.TestCase):
 
 
 class State(unittest.TestCase):
+    @background.case
     def test_a_member_that_restarts_without_a_quorum_serves_its_stored_data_and_denies_no_name(self):
         with WithDns(members=3, options=("--dns-ttl", "7s")) as cluster:
             cluster.register("web", "a", "10.0.1.5")
@@ -219,6 +224,7 @@ class State(unittest.TestCase):
             self.assertEqual(cluster.status("none.service.holdfast"), "NXDOMAIN")
             self.assertNotIn("EDE", cluster.dig("web.service.holdfast"))
 
+    @background.case
     def test_with_max_stale_a_member_answers_only_while_it_reaches_a_quorum(self):
         with WithDns(members=3, options=("--dns-max-stale", "2s")) as cluster:
             def await_response(pattern):

@@ -4,8 +4,11 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import background
 from automatic_test import Automatic
 from cluster import PATIENCE, Cluster, eventually
+
+load_tests = background.load_tests
 
 
 class WithBackups(Cluster):
@@ -60,6 +63,7 @@ class EmptyStart(unittest.TestCase):
         (cluster.dir / "share").mkdir()
         cluster.await_ready("n1")
 
+    @background.case
     def test_by_default_a_member_warns_and_keeps_the_earlier_backups(self) -> None:
         with WithBackups(members=1) as cluster:
             self.assertNotIn("event=empty_start", cluster.log("n1"))
@@ -89,6 +93,7 @@ class EmptyStart(unittest.TestCase):
             self.assertNotIn("event=empty_start", cluster.log("n1"))
             self.assertEqual(cluster.ok("put", "new", "v")["revision"], 2)
 
+    @background.case
     def test_one_member_with_backups_holds_back_the_others_until_the_restore(self) -> None:
         for kind in (WithBackups, AutomaticWithBackups):
             with self.subTest(kind.__name__), kind(options=WAIT) as cluster:

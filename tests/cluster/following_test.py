@@ -3,8 +3,11 @@ import shutil
 import signal
 import unittest
 
+import background
 from changing import Changing
-from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually
+
+load_tests = background.load_tests
 
 
 class Replacing(Changing):
@@ -24,8 +27,9 @@ def holder(cluster):
 
 
 class Following(unittest.TestCase):
+    @background.case
     def test_a_watch_a_registration_and_a_lock_outlive_every_member_that_they_began_with(self):
-        with Replacing(options=STABLE_LEADER, tls=True) as cluster:
+        with Replacing(tls=True) as cluster:
             founders = list(cluster.names)
             watch = cluster.spawn("watch", "k")
             web = cluster.spawn("register", "web", "--id", "web-1", "--address", "127.0.0.1:8080", "--ttl", "20s")

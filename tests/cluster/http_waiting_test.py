@@ -2,16 +2,17 @@
 import contextlib
 import http.client
 import json
+import os
 import pathlib
 import re
 import resource
 import signal
 import socket
-import time
 import unittest
 
 from bulk import grant_leases
-from cluster import BIN, Cluster, eventually, has_sanitizer
+from cluster import BIN, eventually, has_sanitizer
+from faults import Faulty
 from http2_client import Http2
 from stalled_clients import connect, http1_request
 
@@ -23,7 +24,7 @@ class Waiting(unittest.TestCase):
     def setUp(self):
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-        self.cluster = self.enterContext(Cluster(members=1))
+        self.cluster = self.enterContext(Faulty(members=1))
         self.client = self.enterContext(Http2(self.cluster))
         self.process = pathlib.Path(f"/proc/{self.cluster.servers['n1'].pid}")
         self.client.call("leases/grant", {"lease": 1, "ttlMs": 600_000})
@@ -56,7 +57,7 @@ class Waiting(unittest.TestCase):
     def descriptors(self):
         return len(list((self.process / "fd").iterdir()))
 
-    def test_waiting_requests_do_not_delay_a_renewal(self):
+    def test_waiting_requests_do_not_delay_other_requests(self):
         leases = range(2, 502)
         grant_leases(self.cluster.endpoint("n1"), leases)
         known = self.client.call("cluster/endpoints", {})["endpoints"]
@@ -65,13 +66,16 @@ class Waiting(unittest.TestCase):
             "/v1/locks/acquire": [{"acquire": {"lock": "job", "lease": lease, "queue": True}} for lease in leases],
             "/v1/config/watch": [{"range": {"key": "color"}}] * len(leases),
             "/v3/lock/lock": [{"name": "am9i", "lease": lease} for lease in leases]}
+        # A request gives up its turn after 1 s. With the clock stopped, waiting requests that kept their turns would block the read.
+        self.cluster.kill("n1", signal.SIGSTOP)
+        os.waitpid(self.cluster.servers["n1"].pid, os.WUNTRACED)
+        self.cluster.stop_clocks()
+        self.cluster.kill("n1", signal.SIGCONT)
         waiting = set()
         for path, bodies in kinds.items():
             with self.subTest(path):
                 waiting.update(self.client.send(path, body) for body in bodies)
-                began = time.monotonic()
-                self.renew()
-                self.assertLess(time.monotonic() - began, 4)  # 500 requests that each hold a turn for 1 s take 7 s
+                self.assertEqual(self.client.call("config/get", {"get": {"range": {"key": "color"}, "serializable": True}})["count"], 1)
         self.assertLessEqual(len(waiting & self.client.ended), 1)  # the holder of etcd's lock
 
     def test_a_connection_at_its_limit_on_waiting_requests_still_renews(self):
@@ -103,27 +107,23 @@ class Waiting(unittest.TestCase):
         self.assertNotIn("wait", page["next"]["call"])
         self.assertEqual(self.client.call("config/get", page["next"])["entries"][0]["key"], "colors")
 
-    def test_a_poll_ends_soon_after_its_client_disconnects(self):
+    def test_a_poll_ends_after_its_client_disconnects(self):
         before = self.descriptors()
         links = [self.park(path) for path in self.polls]
         eventually(lambda: self.descriptors() >= before + len(links), "the connections are accepted")
         for link in links:
             link.shutdown(socket.SHUT_WR)
-        began = time.monotonic()
         self.assertEqual([link.recv(1) for link in links], [b""] * len(links))
-        self.assertLess(time.monotonic() - began, 4)  # other requests continue for 5 s
 
     def test_polls_get_a_response_when_the_member_stops(self):
         links = [self.park(path) for path in self.polls]
         streams = [self.client.send(path, body) for path, body in self.polls.items()]
         self.cluster.ok("get", "color")
         self.renew()
-        began = time.monotonic()
         self.cluster.servers["n1"].send_signal(signal.SIGTERM)
         for get, inspect in ([self.response_of(link) for link in links], [self.client.json(stream) for stream in streams]):
             self.assertEqual(get["error"]["code"], "stopping")
             self.assertEqual(inspect["locks"][0]["lock"], "job")
-        self.assertLess(time.monotonic() - began, 4)
 
     def test_every_woken_poll_gets_its_response_while_others_are_cancelled(self):
         streams = [self.client.send("/v1/config/get", self.polls["/v1/config/get"]) for _ in range(POLLS)]

@@ -8,8 +8,11 @@ import subprocess
 import unittest
 from pathlib import Path
 
+import background
 from cluster import PATIENCE, Cluster, eventually, free_ports
 from with_users import WithUsers, password_of
+
+load_tests = background.load_tests
 
 # A read of each HTTP protocol that needs no leader, and a write.
 ANONYMOUS_REQUESTS = (
@@ -88,6 +91,7 @@ class NewCluster(UsersCase):
                 cluster.kill(name)
                 shutil.rmtree(cluster.dir / name)
 
+    @background.case
     def test_a_member_without_the_users_serves_only_its_health(self) -> None:
         cluster = secured(members=1)
         self.addCleanup(cluster.close)

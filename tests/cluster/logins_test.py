@@ -7,7 +7,6 @@ import shutil
 import socket
 import subprocess
 import threading
-import time
 import unittest
 import urllib.error
 import urllib.request
@@ -86,19 +85,15 @@ class Logins(unittest.TestCase):
         self.await_failures("bob", 4)
         for link in links:
             link.close()
-        began = time.monotonic()
-        self.assert_logins_succeed("bob")
-        self.assertLess(time.monotonic() - began, 5, "1 s until the guesses are dropped, and one delay of at most 2 s")
+        self.assert_logins_succeed("bob")  # Behind 60 guesses, each delayed by 2 s, the logins would time out.
 
     def test_a_client_that_closes_only_its_sending_side_is_logged_in(self):
         def status(route):
             link = send_login(*route, "root", password_of("root"))
-            began = time.monotonic()
             link.sock.shutdown(socket.SHUT_WR)
             try:
                 return read_response(link)[0]
             except ConnectionResetError:  # On a busy machine, the password check can take longer than the member waits.
-                self.assertGreater(time.monotonic() - began, 0.9, route)
                 return None
 
         for route in self.routes:

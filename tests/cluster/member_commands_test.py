@@ -4,7 +4,7 @@ import signal
 import unittest
 
 from changing import Changing
-from cluster import PATIENCE, STABLE_LEADER, eventually
+from cluster import PATIENCE, eventually
 
 
 class MemberCommands(unittest.TestCase):
@@ -19,7 +19,7 @@ class MemberCommands(unittest.TestCase):
         return done
 
     def test_a_learner_is_promoted_when_it_has_caught_up_and_not_before(self):
-        with Changing(options=STABLE_LEADER) as cluster:
+        with Changing() as cluster:
             cluster.ok("put", "kept", "value")
             cluster.add_name("n4")
             added = cluster.ok("member", "add", "n4", cluster.peer("n4"), "--learner")
@@ -43,7 +43,7 @@ class MemberCommands(unittest.TestCase):
             cluster.ok("put", "kept", "by three of four")
 
     def test_a_member_is_added_and_becomes_a_voter_in_one_command(self):
-        with Changing(members=1, options=STABLE_LEADER) as cluster:
+        with Changing(members=1) as cluster:
             cluster.add_name("n2")
             adding = cluster.spawn("member", "add", "n2", cluster.peer("n2"), options=("-o", "json", "--timeout", "30s"))
             eventually(lambda: "n2" in cluster.parts(), "it was added")
@@ -53,7 +53,7 @@ class MemberCommands(unittest.TestCase):
             self.assertEqual(cluster.parts(), {"n1": "voter", "n2": "voter"})
 
     def test_the_leader_is_replaced_in_one_step_and_its_successor_votes(self):
-        with Changing(options=STABLE_LEADER) as cluster:
+        with Changing() as cluster:
             cluster.ok("put", "kept", "value")
             leader = cluster.leader()
             cluster.add_name("n4")
@@ -70,7 +70,7 @@ class MemberCommands(unittest.TestCase):
             eventually(lambda: cluster.has("n4", "kept", "on"), "the successor has it")
 
     def test_a_member_whose_disk_is_gone_is_replaced_in_one_step(self):
-        with Changing(options=STABLE_LEADER) as cluster:
+        with Changing() as cluster:
             cluster.ok("put", "kept", "value")
             lost = next(name for name in cluster.names if name != cluster.leader())
             cluster.kill(lost)
@@ -86,7 +86,7 @@ class MemberCommands(unittest.TestCase):
             eventually(lambda: cluster.has("n4", "kept", "value"), "the successor has what was written before")
 
     def test_a_dead_member_is_removed_by_those_who_live(self):
-        with Changing(options=STABLE_LEADER) as cluster:
+        with Changing() as cluster:
             self.refused(cluster, ["n9", "n1, n2, n3"], "remove", "n9")
             dead = next(name for name in cluster.names if name != cluster.leader())
             cluster.kill(dead)
@@ -96,11 +96,11 @@ class MemberCommands(unittest.TestCase):
             cluster.ok("put", "kept", "by two of two")
 
     def test_the_last_voter_stays(self):
-        with Changing(members=1, options=STABLE_LEADER) as cluster:
+        with Changing(members=1) as cluster:
             self.refused(cluster, ["n1", "only voter"], "remove", "n1")
 
     def test_a_member_that_was_removed_while_it_was_away_is_told_when_it_comes_back(self):
-        with Changing(options=STABLE_LEADER) as cluster:
+        with Changing() as cluster:
             away = next(name for name in cluster.names if name != cluster.leader())
             cluster.kill(away, signal.SIGTERM)
             cluster.ok("member", "remove", away)

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from changing import Changing
-from cluster import PATIENCE, STABLE_LEADER, eventually
+from cluster import PATIENCE, eventually
 
 
 def query(database, sql):
@@ -18,7 +18,7 @@ def query(database, sql):
 
 class Membership(unittest.TestCase):
     def test_a_member_whose_disk_was_wiped_is_refused_until_it_was_removed_and_added_again(self):
-        with Changing(options=STABLE_LEADER, tls=True) as cluster:
+        with Changing(tls=True) as cluster:
             cluster.ok("put", "kept", "value")
             lost = next(name for name in cluster.names if name != cluster.leader())
             cluster.kill(lost)
@@ -49,7 +49,7 @@ class Membership(unittest.TestCase):
             self.assertFalse((cluster.dir / (lost + ".set-aside-2")).exists())
 
     def test_a_member_rejoins_also_where_its_directory_cannot_be_renamed(self):
-        with Changing(options=STABLE_LEADER, tls=True) as cluster:
+        with Changing(tls=True) as cluster:
             lost = next(name for name in cluster.names if name != cluster.leader())
             cluster.kill(lost)
             disk = cluster.dir / "disk"
@@ -64,7 +64,7 @@ class Membership(unittest.TestCase):
             self.assertIn("event=old_data_set_aside", cluster.log(lost))
 
     def test_a_new_member_is_sent_the_image_and_a_removed_leader_hands_over_and_ends(self):
-        with Changing(options=(*STABLE_LEADER, "--log-level", "debug"), tls=True) as cluster:
+        with Changing(options=("--log-level", "debug", "--checkpoint-interval", "1s"), tls=True) as cluster:
             cluster.load(3000)
             cluster.ok("put", "kept", "value")
             cluster.add_name("n4")
@@ -77,7 +77,7 @@ class Membership(unittest.TestCase):
             self.assertIn("--cluster-token", other_token.stderr.decode())
             self.assertFalse((cluster.dir / "n4").exists())
 
-            # An image is written every five seconds, and the log is shortened behind it.
+            # A checkpoint compacts the log.
             eventually(lambda: all(cluster.image(name) >= 3000 for name in cluster.founders), "all have written an image")
             cluster.ok("member", "add", "n4", cluster.peer("n4"), "--learner")
             cluster.join("n4", "--cluster-token", cluster.token)

@@ -64,7 +64,7 @@ class Metrics(unittest.TestCase):
         self.assertIn("SUCCESS", self.check("rules", str(DOCS / "alerts.yml")))
 
     def test_the_failure_tolerance_falls_with_each_lost_voter(self):
-        with Cluster(options=FIXED_LEADER) as cluster:
+        with Cluster() as cluster:
             leader = cluster.leader()
             first, second = (name for name in cluster.names if name != leader)
             for lost, tolerance in ((None, 1), (first, 0), (second, -1)):

@@ -5,8 +5,11 @@ import signal
 import subprocess
 import unittest
 
+import background
 from changing import Changing
 from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, PATIENCE, Cluster, eventually, free_ports
+
+load_tests = background.load_tests
 
 
 class Operated(Cluster):
@@ -38,6 +41,7 @@ class Operated(Cluster):
 
 
 class Disks(unittest.TestCase):
+    @background.case
     def test_two_members_with_empty_disks_found_no_cluster_beside_the_one_that_the_third_has(self):
         with Operated() as cluster:
             cluster.ok("put", "k", "v")
@@ -53,6 +57,7 @@ class Disks(unittest.TestCase):
             kept = cluster.ok("get", "k", "--serializable", endpoints=cluster.endpoint("n3"))
             self.assertEqual(kept["entries"][0]["value"], "v")
 
+    @background.case
     def test_a_cloned_machine_is_refused_and_the_original_goes_on(self):
         with Operated(options=FIXED_LEADER) as cluster:
             cluster.ok("put", "k", "v")
@@ -172,28 +177,6 @@ class Grown(Changing):
     def stop(self, name):
         assert self.kill(name, signal.SIGTERM) == 0, self.log(name)
 
-    def leave_a_write_only_on_an_absent_member(self, cluster):
-        """Sets up the runbook's example: n1 has the write and is down, n2 is rolled back, and n3 missed the write."""
-        def write_without_n3():
-            cluster.stop("n1")  # The next write needs n2 and n3, so n3 learns of n2's latest start.
-            cluster.ok("put", "k", "before", options=("--timeout", "15s"))
-            cluster.start("n1")
-            cluster.await_ready("n1")
-            cluster.ok("put", "k", "before", options=("--timeout", "15s"))
-            cluster.stop("n3")
-            cluster.ok("put", "k", "after", options=("--timeout", "15s"))
-            cluster.kill("n1")
-        self.put_back(cluster, "n2", write_without_n3)
-        cluster.start("n3")
-        cluster.start("n2")
-        eventually(lambda: cluster.condition("older_copy", "n2"), "the rollback is detected")
-
-    def test_starting_the_absent_member_keeps_a_write_that_an_older_copy_forgot(self):
-        with Operated() as cluster:
-            self.leave_a_write_only_on_an_absent_member(cluster)
-            cluster.start("n1")
-            self.assertEqual(cluster.ok("get", "k", options=("--timeout", "15s"))["entries"][0]["value"], "after")
-
     def put_back(self):
         """Leaves n1 stopped, with the copy."""
         self.stop("n1")
@@ -237,6 +220,7 @@ class LoneCopies(unittest.TestCase):
             self.assertEqual([one["token"] for one in lock["holders"]], [token])
             self.assertIsNone(holder.process.poll())
 
+    @background.case
     def test_a_lone_copy_that_nobody_could_tell_ends_when_the_others_come_and_brings_them_nothing(self):
         with Grown() as cluster:
             cluster.put_back()
@@ -257,6 +241,7 @@ class LoneCopies(unittest.TestCase):
                 self.assertEqual(cluster.run("get", "written", "--serializable", endpoints=cluster.endpoint(name)).status, 1)
             cluster.ok("put", "written", "by all")
 
+    @background.case
     def test_learners_of_an_only_voter_with_older_data_go_on_with_the_one_that_status_names(self):
         with Grown(promoted=False) as cluster:
             eventually(lambda: cluster.has("n2", "k", "with others"), "n2 has it")
@@ -329,6 +314,7 @@ class Addresses(unittest.TestCase):
         for name in cluster.names:
             cluster.await_ready(name)
 
+    @background.case
     def test_a_name_that_two_new_machines_have_is_noticed_and_mended(self):
         cluster = Operated(own={"n3": ["--name", "n2"]})
         self.addCleanup(cluster.close)

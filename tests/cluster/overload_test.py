@@ -9,9 +9,12 @@ import socket
 import time
 import unittest
 
+import background
 from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, PATIENCE, Cluster, eventually
 from http2_client import Http2
 from stalled_clients import connect
+
+load_tests = background.load_tests
 
 WATCH = {"watches": [{"id": "a", "keys": {"range": {"key": "a"}}}], "heartbeatMs": 100}
 
@@ -64,6 +67,7 @@ class Overload(unittest.TestCase):
         self.assertIn(b'holdfast_overload_rejections_total{reason="connections"} 6\n', self.send("/metrics").read())
         self.assertEqual(self.send("/v1/locks/enqueue", acquire).status, 503)
 
+    @background.case
     def test_a_lease_survives_a_stall_of_the_leader(self):
         self.start()
         lease = self.call("leases/grant", ttlMs=6000)["lease"]
@@ -80,6 +84,7 @@ class Overload(unittest.TestCase):
         self.assertEqual(self.send("/metrics").status, 200)
         self.assertIn("lease", links[0].call("leases/grant", {"ttlMs": 1000}))
 
+    @background.case
     def test_a_lease_survives_while_a_follower_drops_connections(self):
         self.cluster = self.enterContext(Cluster(options=("--max-connections", "10", *FIXED_LEADER)))
         leader = self.cluster.leader()
@@ -133,6 +138,7 @@ class Overload(unittest.TestCase):
             self.assertEqual((next_event(fixed, "started")["heartbeatMs"], next_event(fixed, "heartbeat")), (100, {}))
         self.assertEqual(eventually(lambda: next_event(early, "heartbeat"), "the requested interval"), {"heartbeatMs": 100})
 
+    @background.case
     def test_a_connection_works_after_its_large_read_buffer_was_freed(self):
         for tls in (False, True):
             with self.subTest(tls=tls):

@@ -11,9 +11,12 @@ import subprocess
 import time
 import unittest
 
+import background
 from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
 from faults import HUNG, Faulty
 from with_users import WithUsers, request
+
+load_tests = background.load_tests
 
 YEAR = 366 * 86400
 
@@ -100,6 +103,7 @@ class SlowDisks(unittest.TestCase):
             await_event(stream, "leaderFound")
             eventually(lambda: is_ready(cluster, stuck), "the member is ready again")
 
+    @background.case
     def test_equally_slow_disks_keep_the_leader_and_the_locks(self):
         with Faulty(options=STABLE_LEADER) as cluster:
             holder = cluster.spawn("lock", "primary", "--ttl", "8s", stdin=subprocess.PIPE)
@@ -159,6 +163,7 @@ class Damage(unittest.TestCase):
             cluster.ok("snapshot", "save", cluster.dir / "backup")
             self.assertEqual(cluster.ok("snapshot", "show", cluster.dir / "backup")["keys"], 2)
 
+    @background.case
     def test_a_damaged_last_commit_is_not_forgotten(self):
         with Cluster(options=("--checkpoint-interval", "1h")) as cluster:
             intact, lagging, damaged = roles(cluster)
@@ -199,6 +204,7 @@ class WrongClocks(unittest.TestCase):
             self.ok("rollback", "color", "--to", moment)
             return self.ok("get", "color")["entries"][0]["value"]
 
+    @background.case
     def test_a_leader_uses_the_time_of_the_majority(self):
         with self.Members(options=STABLE_LEADER) as cluster:
             cluster.enable()
@@ -214,6 +220,7 @@ class WrongClocks(unittest.TestCase):
             eventually(lambda: not cluster.accepts(brief), "the brief token expires")
             eventually(lambda: "s ahead" in conditions(cluster, leader).get("clock_skew", ""), "status reports the skew")
 
+    @background.case
     def test_a_single_node_corrects_its_time(self):
         with self.Members(members=1) as cluster:
             cluster.add_user("root")

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import unittest
 
-from cluster import PATIENCE, STABLE_LEADER, eventually
+from cluster import PATIENCE, eventually
 from load import Load, stored
 from with_users import WithUsers, needs_openssl
 
@@ -117,7 +117,7 @@ class Secret(unittest.TestCase):
 @needs_openssl
 class OneAuthority(unittest.TestCase):
     def test_a_clients_certificate_does_not_stand_for_a_member_and_a_shared_authority_is_warned_of(self):
-        cluster = Proving(options=STABLE_LEADER)
+        cluster = Proving()
 
         def shown(certs):
             return ["--peer-ca", certs / "ca.pem", "--peer-cert", certs / "cert.pem", "--peer-key", certs / "key.pem"]

@@ -2,7 +2,7 @@
 import signal
 import unittest
 
-from cluster import FIXED_LEADER, Cluster, eventually
+from cluster import Cluster, eventually
 
 
 class FairQueue(unittest.TestCase):
@@ -62,7 +62,7 @@ class FairQueue(unittest.TestCase):
 
 class AnyMember(unittest.TestCase):
     def test_every_member_answers_every_call(self):
-        with Cluster(options=FIXED_LEADER) as cluster:
+        with Cluster() as cluster:
             for name in cluster.names:
                 endpoint = cluster.endpoint(name)
 
@@ -81,8 +81,8 @@ class AnyMember(unittest.TestCase):
                 instance = cluster.spawn("register", "web", "--id", name, "--address", "h:1", endpoints=endpoint)
                 instance.line()
                 self.assertEqual(len(ok("resolve", "web")["instances"]), cluster.names.index(name) + 1)
+                eventually(lambda: ok("status")["leader"] == cluster.leader(), f"{name} reports the leader")
                 status = ok("status")
-                self.assertEqual(status["leader"], cluster.leader())
                 self.assertEqual({member["name"]: member["endpoint"] for member in status["members"]},
                                  {other: cluster.endpoint(other) for other in cluster.names})
 

@@ -4,15 +4,15 @@ import signal
 import subprocess
 import unittest
 
+import background
 from changing import Changing
-from cluster import AT_NEWEST_LEVEL, PATIENCE, STABLE_LEADER, eventually
+from cluster import AT_NEWEST_LEVEL, PATIENCE, eventually
 from small_disk import take_own_mounts
+
+load_tests = background.load_tests
 
 
 class Shared(Changing):
-    def __init__(self):
-        super().__init__(options=STABLE_LEADER)
-
     def start_with(self, name, *more):
         options, self.options = self.options, [*self.options, *more]
         self.start(name)
@@ -87,6 +87,7 @@ class ForcedRecovery(unittest.TestCase):
 
 
 class Members(unittest.TestCase):
+    @background.case
     def test_the_leader_promotes_a_late_voter_but_no_learner(self):
         with Shared() as cluster:
             cluster.await_log(cluster.leader(), AT_NEWEST_LEVEL)
@@ -102,6 +103,7 @@ class Members(unittest.TestCase):
             self.assertEqual(cluster.parts()["n4"], "learner")
             self.assertEqual(cluster.ok("member", "promote", "n5")["role"], "voter")
 
+    @background.case
     def test_a_member_survives_peers_that_have_swapped_their_addresses(self):
         with Shared() as cluster:
             cluster.stop_all()
@@ -121,6 +123,7 @@ class Members(unittest.TestCase):
 
 
 class LateDns(unittest.TestCase):
+    @background.case
     def test_the_wiped_first_member_serves_nothing_while_its_name_does_not_resolve(self):
         if not take_own_mounts():
             self.skipTest("this system does not allow private namespaces")

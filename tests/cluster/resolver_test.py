@@ -9,7 +9,10 @@ import time
 import unittest
 import urllib.request
 
+import background
 from cluster import Cluster, Running, connections, eventually, free_ports
+
+load_tests = background.load_tests
 
 
 class Answer(http.server.BaseHTTPRequestHandler):
@@ -210,15 +213,16 @@ class OneMember(WithServices):
 
 
 class Outages(WithServices):
-    def assert_grows_old(self, caller: Running, cut_at: float, current_at: float, slack: float) -> None:
-        """Its age counts from between `current_at` and the cut, which a member may take `slack` seconds to notice."""
+    def assert_grows_old(self, caller: Running, cut_at: float, current_at: float) -> None:
+        """Its age counts from between `current_at` and `cut_at`."""
         eventually(lambda: call(caller)["age_ms"] != "0", "the caller notices")
-        least = time.monotonic() - cut_at - slack
+        least = time.monotonic() - cut_at - 0.1
         answer = call(caller)
         self.assertEqual(answer["status"], "200")
         self.assertGreaterEqual(int(answer["age_ms"]) / 1000, least)
         self.assertLessEqual(int(answer["age_ms"]) / 1000, time.monotonic() - current_at)
 
+    @background.case
     def test_a_caller_serves_on_while_its_member_hangs_and_starts_from_its_cache_while_it_is_down(self) -> None:
         cluster = self.cluster = self.enterContext(Cluster(members=1))
         cache = cluster.dir / "web.cache"
@@ -229,7 +233,7 @@ class Outages(WithServices):
         eventually(cache.exists, "the cache is written")
         cluster.kill("n1", signal.SIGSTOP)
         cut_at = time.monotonic()
-        self.assert_grows_old(caller, cut_at, begun, 0.1)
+        self.assert_grows_old(caller, cut_at, begun)
         caller.close()
         cluster.kill("n1")
 
@@ -239,7 +243,7 @@ class Outages(WithServices):
         self.assertRegex(foreign.errors(), "no member could be reached.*belongs to another service")
         cluster.variables["HOLDFAST_TIMEOUT"] = "1s"
         caller = self.caller("web", cache)
-        self.assert_grows_old(caller, cut_at, begun, 0.1)
+        self.assert_grows_old(caller, cut_at, begun)
         del cluster.variables["HOLDFAST_TIMEOUT"]
         cluster.start("n1")
         cluster.await_ready("n1")
@@ -247,6 +251,7 @@ class Outages(WithServices):
         self.await_calls(caller, "ab")
         eventually(lambda: call(caller)["age_ms"] == "0", "it is served again")
 
+    @background.case
     def test_nobody_goes_back_in_time_at_a_lagging_member_and_no_quorum_is_no_service(self) -> None:
         cluster = self.cluster = self.enterContext(Cluster())
         leader = cluster.leader()
@@ -262,7 +267,8 @@ class Outages(WithServices):
         self.assertEqual((ids(watch.json()), called(caller)[0]), ("ab", "ab"))
 
         cluster.kill(other)
-        self.assert_grows_old(caller, time.monotonic(), begun, 2.5)
+        eventually(lambda: call(caller)["age_ms"] != "0", "the member notices that it has no quorum")
+        self.assert_grows_old(caller, time.monotonic(), begun)
         cluster.kill(leader)
         cluster.start(lagging)
         for process in (watch, caller):

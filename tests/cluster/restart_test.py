@@ -2,7 +2,6 @@
 import pathlib
 import signal
 import subprocess
-import time
 import unittest
 
 from cluster import PATIENCE, Cluster, eventually
@@ -38,15 +37,15 @@ class Restart(unittest.TestCase):
             self.assertEqual(cluster.ok("get", "kept")["entries"][0]["value"], "value")
             self.assertEqual(cluster.ok("status")["cluster_id"], cluster_id)
 
-    def test_a_server_stops_within_5_seconds_of_a_signal(self):
+    def test_an_open_watch_does_not_keep_a_server_from_stopping(self):
         for number in (signal.SIGTERM, signal.SIGINT):
             with Cluster(members=1, tls=True) as cluster:
                 watcher = cluster.spawn("watch", "k", "--from-revision", "1")
                 cluster.ok("put", "k", "x")
                 watcher.line()
-                began = time.monotonic()
                 self.assertEqual(cluster.kill("n1", number), 0)
-                self.assertLess(time.monotonic() - began, 5.0)
+                self.assertIn("event=stopped", cluster.log("n1"))
+                self.assertNotIn("event=stop_cut_short", cluster.log("n1"))
 
 
 class Refused(unittest.TestCase):

@@ -8,10 +8,14 @@ import sqlite3
 import time
 import unittest
 
+import background
+import bulk
 import small_disk
 from changing import Changing
-from cluster import PATIENCE, STABLE_LEADER, eventually
+from cluster import PATIENCE, eventually
 from load import Load
+
+load_tests = background.load_tests
 
 TTL_MS = 60_000
 
@@ -20,7 +24,7 @@ class Source(Changing):
     """A cluster with something of each kind in it, and a backup that was made while it was written to."""
 
     def __init__(self, members=3):
-        super().__init__(members, options=STABLE_LEADER)
+        super().__init__(members)
         self.backup = self.dir / "backup"
 
     def fill(self):
@@ -41,7 +45,7 @@ class Restored(Changing):
     """A new cluster that is founded with a backup. Its servers' own options are put behind the others."""
 
     def __init__(self, backup, members=1, token="another token"):
-        super().__init__(members, token=token, options=STABLE_LEADER)
+        super().__init__(members, token=token)
         self.backup = backup
 
     def server_words(self, name):
@@ -93,6 +97,7 @@ class Backups(unittest.TestCase):
         self.assertEqual([waiter["owner"] for waiter in lock["queue"]], ["waiter"])
         self.assertEqual(restored.run("lock", "deploy", "--try", "--", "true").status, 1)
 
+    @background.case
     def test_the_same_backup_restored_twice_gives_no_number_twice(self):
         with Source(members=1) as source:
             source.fill()
@@ -131,6 +136,7 @@ class Backups(unittest.TestCase):
                 self.assertIn("event=restore_ignored", restored.log("n1"))
                 self.assertEqual(restored.ok("get", "colour")["entries"][0]["value"], "green")
 
+    @background.case
     def test_wiped_members_of_a_restored_cluster_do_not_restore_another_beside_it(self):
         with Source(members=1) as source:
             source.ok("put", "colour", "blue")
@@ -173,7 +179,7 @@ class Backups(unittest.TestCase):
     def test_a_start_that_is_killed_while_it_restores_leaves_all_or_nothing(self):
         with Source(members=1) as source:
             for number in range(20):
-                source.ok("put", f"k{number}", "x" * 100_000)
+                bulk.put(source.endpoints, f"k{number}", "x" * 100_000)
             source.save()
             restored = Restored(source.backup)
             self.addCleanup(restored.close)
@@ -207,13 +213,14 @@ class SmallDisks(unittest.TestCase):
             self.skipTest("this system does not let the test mount small disks")
         self.addCleanup(small_disk.unmount, cluster.dir / "n1")
 
+    @background.case
     def test_without_room_for_a_backup_there_is_none_and_the_member_serves(self):
         source = Source(members=1)
         source.options += ["--checkpoint-interval", "1s"]
         self.mount(source, 64)
         with source:
             for number in range(100):
-                source.ok("put", f"k{number}", "x" * 100_000)
+                bulk.put(source.endpoints, f"k{number}", "x" * 100_000)
             data = source.dir / "n1"
             eventually(lambda: (data / "state.db").stat().st_size > 9_000_000 and (data / "state.db-wal").stat().st_size == 0,
                        "the member is at rest", 2 * PATIENCE)
@@ -229,7 +236,7 @@ class SmallDisks(unittest.TestCase):
     def test_without_room_for_its_state_a_founder_leaves_nothing(self):
         with Source(members=1) as source:
             for number in range(100):
-                source.ok("put", f"k{number}", "x" * 100_000)
+                bulk.put(source.endpoints, f"k{number}", "x" * 100_000)
             source.save()
             restored = Restored(source.backup)
             self.mount(restored, 8)
@@ -243,7 +250,7 @@ class Survivor(Changing):
     """A cluster of which one is left."""
 
     def __init__(self, members=3):
-        super().__init__(members, options=STABLE_LEADER)
+        super().__init__(members)
         self.forced = set()
 
     def server_words(self, name):
@@ -258,6 +265,7 @@ class Survivor(Changing):
 
 
 class LostMajority(unittest.TestCase):
+    @background.case
     def test_the_last_survivor_founds_a_new_cluster_with_what_it_has(self):
         with Survivor() as cluster:
             cluster.ok("put", "colour", "blue")

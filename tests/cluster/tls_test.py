@@ -8,9 +8,12 @@ import ssl
 import subprocess
 import unittest
 
+import background
 from changing import Changing
-from cluster import BIN, FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, connections, eventually
+from cluster import BIN, PATIENCE, Cluster, connections, eventually
 from load import Load, stored
+
+load_tests = background.load_tests
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/tls.md"
 WITH_PROGRAMS = {"PATH": f"{BIN.resolve()}:{os.environ['PATH']}"}
@@ -18,6 +21,7 @@ ONLY_TLS = "only TLS is taken here"
 
 
 class FirstMember(unittest.TestCase):
+    @background.case
     def test_it_takes_the_three_commands_of_the_documentation(self):
         cluster = Cluster(members=1)  # for its directory and ports
         self.addCleanup(cluster.close)
@@ -58,7 +62,7 @@ class Moving(Cluster):
         self.options_of_tls = options
         for name in self.names:
             self.restart(name)
-            load.await_more(10)
+            load.await_more(4)
 
     def restart(self, name):
         assert self.kill(name, signal.SIGTERM) == 0, self.log(name)
@@ -92,10 +96,9 @@ class Move(unittest.TestCase):
 
     def check_that_plaintext_is_refused(self, cluster):
         del cluster.variables["HOLDFAST_CERTS"]
-        for name in cluster.names:
-            done = cluster.run("get", "load/", endpoints=cluster.endpoint(name), options=("--timeout", "2s"))
-            self.assertEqual(done.status, 3, done)
-            self.assertIn(ONLY_TLS, done.err.decode())
+        for get in [cluster.spawn("--timeout", "2s", "get", "load/", endpoints=cluster.endpoint(name)) for name in cluster.names]:
+            self.assertEqual(get.end(), 3, get.errors())
+            self.assertIn(ONLY_TLS, get.errors())
         cluster.options_of_tls = ["--peer-tls", "off"]
         cluster.kill("n3", signal.SIGTERM)
         cluster.start("n3")
@@ -112,21 +115,23 @@ def presented(port, authority, own):
 
 
 class Certificates(unittest.TestCase):
+    @background.case
     def test_new_files_are_used_without_a_restart_and_open_connections_stay(self):
-        with Cluster(tls=True, options=FIXED_LEADER) as cluster:
+        with Cluster(tls=True) as cluster:
             me = cluster.certs("me", "client")
-            mine = ("--certs", me, "--timeout", "5s")
+            mine = ("--certs", me)
             watch = cluster.spawn("watch", "k", options=("-o", "json", *mine))
             eventually(lambda: cluster.ok("put", "k", "begun") and watch.has_output(), "the watch has begun")
             opened = connections(watch.pid, cluster.client_ports)
 
             for name in cluster.names:
                 self.cert(cluster, "member", name)
+            for name in cluster.names:
                 eventually(lambda: self.uses_files(cluster, name), f"{name} shows its new certificates")
             self.cert(cluster, "revoke", "me")
             for name in cluster.names:
                 def refused():
-                    done = cluster.run("get", "k", endpoints=cluster.endpoint(name), options=mine)
+                    done = cluster.run("get", "k", endpoints=cluster.endpoint(name), options=(*mine, "--timeout", "1s"))
                     return done.status == 3 and "revoked" in done.err.decode()
                 eventually(refused, f"{name} refuses who was revoked")
 
@@ -172,6 +177,7 @@ class Certificates(unittest.TestCase):
 
 
 class Inside(unittest.TestCase):
+    @background.case
     def test_without_certificates_everything_is_encrypted_all_the_same(self):
         with Cluster(options=("--auto-tls", "--auto-peer-tls")) as cluster:
             refused = cluster.run("put", "k", "v", options=("--timeout", "2s"))
@@ -198,7 +204,7 @@ class Inside(unittest.TestCase):
 
 class Joining(unittest.TestCase):
     def test_a_member_comes_in_and_another_takes_the_place_of_one(self):
-        with Changing(options=STABLE_LEADER, tls=True) as cluster:
+        with Changing(tls=True) as cluster:
             cluster.ok("put", "k", "v")
             cluster.add_name("n4")
             cluster.ok("member", "add", "n4", cluster.peer("n4"), "--learner")

@@ -7,7 +7,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import FIXED_LEADER, STABLE_LEADER, eventually, free_ports
+from cluster import FIXED_LEADER, eventually, free_ports
 from with_users import WithUsers, basic, bearer, needs_openssl, password_of, request
 
 SHOP = "read,write keys:shop/ services:shop- locks:shop/"
@@ -85,7 +85,7 @@ class Restored(WithUsers):
 
 class Lasting(unittest.TestCase):
     def test_users_outlast_failover_new_members_restarts_and_a_restore(self):
-        with WithUsers(options=(*STABLE_LEADER, *DEBUG)) as cluster:
+        with WithUsers(options=DEBUG) as cluster:
             cluster.add_user("ana", SHOP)
             cluster.enable()
             self.check_failover(cluster)
