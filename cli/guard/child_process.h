@@ -58,8 +58,7 @@ class ChildProcess {
   /// Once that has ended, a signal that tells to end is for the rest. With Launch::signal_command_only, the
   /// other processes get no termination signal until the first process has exited.
   void pass_on(Signal signal);
-  /// See Descendants::end().
-  void end(const Descendants::Deadline& kill_at) const { descendants_.end(process_, kill_at); }
+  const Descendants& descendants() const { return descendants_; }
 
  private:
   ChildProcess(Rest rest, bool signal_command_only)

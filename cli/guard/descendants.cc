@@ -27,7 +27,6 @@ namespace {
 /// Between two rounds of SIGKILL. It doubles: what is still there then cannot be killed, or takes its time.
 constexpr milliseconds kFirstPause{5};
 constexpr milliseconds kLongestPause{500};
-constexpr milliseconds kDeadlinePollInterval{50};
 
 /// Returns: nullopt for what is no process, or has ended meanwhile.
 std::optional<Process> read_process(const std::filesystem::path& directory) {
@@ -98,29 +97,27 @@ std::vector<Process> Descendants::list() const {
   }
 }
 
-void Descendants::end(pid_t command, const Deadline& kill_at) const {
-  const auto all_ended = [this] {
-    while (waitpid(-1, nullptr, WNOHANG) > 0) {
-    }
-    return is_empty();
-  };
+void Descendants::terminate(pid_t command) const {
   signal_all(command, SIGTERM);
   signal_all(command, SIGCONT);
-  while (!all_ended()) {
-    const BootClock::time_point deadline = kill_at();  // before now(): it can block
-    const milliseconds rest = deadline - BootClock::now();
-    if (rest <= milliseconds(0)) break;
-    wait_for_child(std::min(rest, kDeadlinePollInterval));
+}
+
+bool Descendants::await_exit(milliseconds limit) const {
+  wait_for_child(limit);
+  while (waitpid(-1, nullptr, WNOHANG) > 0) {
   }
+  return is_empty();
+}
+
+void Descendants::kill_all(pid_t command) const {
   bool told = false;
-  for (milliseconds pause = kFirstPause; !all_ended(); pause = std::min(2 * pause, kLongestPause)) {
+  for (milliseconds pause{0}; !await_exit(pause); pause = std::clamp(2 * pause, kFirstPause, kLongestPause)) {
     const pid_t spared = signal_all(command, SIGKILL);
     if (spared != 0 && !told) {
       complain("process " + std::to_string(spared) +
                ", started by the command, cannot be killed: " + std::strerror(EPERM));
       told = true;
     }
-    wait_for_child(pause);
   }
 }
 

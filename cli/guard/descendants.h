@@ -2,11 +2,9 @@
 
 #include <sys/types.h>
 
-#include <functional>
+#include <chrono>
 #include <set>
 #include <vector>
-
-#include "cli/guard/boot_clock.h"
 
 namespace holdfast::cli {
 
@@ -19,19 +17,20 @@ struct Process {
 /// Everything that this process starts from here on, whatever session or process group it moves to.
 class Descendants {
  public:
-  /// Polled during the grace period, so the deadline can move.
-  using Deadline = std::function<BootClock::time_point()>;
-
   /// Makes this process a subreaper: a process that loses its parent stays a descendant.
   Descendants();
 
   /// As /proc has them; the dead too that nobody has waited for.
   std::vector<Process> list() const;
   bool is_empty() const;
-  /// SIGTERM at once, SIGKILL from `kill_at` on. Returns when nothing is left. What it may not signal (a
-  /// setuid program) is named on stderr and waited for. Without /proc, as in some chroots, it knows only
-  /// `command`, and the group that this leads. Requires: SIGCHLD is blocked.
-  void end(pid_t command, const Deadline& kill_at) const;
+  /// Sends SIGTERM. Without /proc, as in some chroots, only `command` and the group that it leads are known.
+  void terminate(pid_t command) const;
+  /// Waits until a child exits, or for at most `limit`. Returns: whether nothing is left.
+  /// Requires: SIGCHLD is blocked.
+  bool await_exit(std::chrono::milliseconds limit) const;
+  /// Sends SIGKILL until nothing is left. A process that may not be signalled (a setuid program) is reported
+  /// on stderr and waited for. Requires: SIGCHLD is blocked.
+  void kill_all(pid_t command) const;
 
  private:
   /// Returns: a process that may not be signalled, or 0.

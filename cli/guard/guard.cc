@@ -11,9 +11,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <filesystem>
 #include <new>
+#include <span>
+#include <sstream>
 #include <string>
 #include <utility>
 
@@ -25,32 +28,32 @@ namespace holdfast::cli {
 namespace {
 
 constexpr const char* kGuardName = "command-guard";
-/// What a command gets to end in when its lease is already over.
-constexpr milliseconds kGraceAfterLoss{200};
-/// How far one confirmation of the token extends the grace period: long enough for the next confirmation.
-constexpr milliseconds kGraceAfterConfirmation{500};
 
-/// When a command is ended whose lease is not renewed. A renewal comes every third of the TTL, so the first
-/// is reached only when renewals have been failing.
-///
-///     ttl ............ terminate_lead .... kill_lead .... 0
-///     runs, renewed   | SIGTERM           | SIGKILL      | another may hold the lock
-milliseconds terminate_lead(milliseconds ttl) {
-  return std::min<milliseconds>(ttl / 4, std::chrono::seconds(5));
+/// The memory that /proc/self/cmdline shows, or nothing if it is unknown. It starts before argv[0] if the
+/// program was started through the dynamic loader, as in `ld.so holdfast`.
+std::span<char> argument_memory() {
+  constexpr int kFirstFieldAfterName = 3;
+  constexpr int kArgStartField = 48;  // proc(5)
+  const std::string stat = read_file("/proc/self/stat").value_or("");
+  std::istringstream fields(stat.substr(stat.rfind(')') + 1));
+  std::string skipped;
+  for (int field = kFirstFieldAfterName; field < kArgStartField; ++field) fields >> skipped;
+  std::uintptr_t start = 0;
+  std::uintptr_t end = 0;
+  const auto name = reinterpret_cast<std::uintptr_t>(program_invocation_name);
+  // Under an emulator, the addresses can be the emulator's own.
+  if (!(fields >> start >> end) || name < start || name >= end) return {};
+  return {program_invocation_name - (name - start), end - start};
 }
-milliseconds kill_lead(milliseconds ttl) { return std::min<milliseconds>(ttl / 20, milliseconds(500)); }
 
 /// Gives this process a name of its own in ps, and for pkill: what kills the wrapper by its name or arguments
 /// must spare the guard.
 void rename_process() {
-  constexpr std::size_t kMaxArgumentBytes = std::size_t{8} << 20U;  // more than Linux allows
   prctl(PR_SET_NAME, kGuardName);
-  const std::string arguments = read_file("/proc/self/cmdline", kMaxArgumentBytes).value_or("");
+  const std::span<char> arguments = argument_memory();
   if (arguments.empty()) return;
-  // The arguments lie in one piece, and the first of them is the program's name.
-  char* const place = program_invocation_name;
-  std::memset(place, 0, arguments.size());
-  std::memcpy(place, kGuardName, std::min(std::strlen(kGuardName), arguments.size() - 1));
+  std::memset(arguments.data(), 0, arguments.size());
+  std::memcpy(arguments.data(), kGuardName, std::min(std::strlen(kGuardName), arguments.size() - 1));
 }
 
 /// The reader of a pipe waits for all who have it open. This program's own descriptors are close-on-exec;
@@ -66,32 +69,32 @@ void let_go_of_inherited_descriptors() {
   close(null);
 }
 
-/// The wrapper's life. Returns: the exit status; nullopt if the guard has failed, and is dead.
-std::optional<int> wait_for_guard(pid_t guard, int channel, const Guard::Record& record, Signals& signals) {
-  while (true) {
-    signals.take_child();
-    while (const auto signal = signals.take()) {
-      send(channel, &*signal, sizeof *signal, MSG_NOSIGNAL);
-      // While it waits for the lock it is stopped together with this process.
-      if (signal->number == SIGCONT) kill(guard, SIGCONT);
-    }
-    int status = 0;
-    const ssize_t size = recv(channel, &status, sizeof status, 0);
-    if (size == sizeof status) return status;
-    if (size == 0) channel = -1;
-    // Any child: the first process of a container gets everybody's orphans.
-    for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
-      if (ended == guard) return WIFEXITED(status) ? std::optional(WEXITSTATUS(status)) : std::nullopt;
-    }
-    const BootClock::time_point now = BootClock::now();  // first: this process may be stopped at any point
-    const milliseconds rest = record.command == 0 ? kLongestWait : record.overdue_at.load() - now;
-    if (rest <= milliseconds(0)) {
-      kill(guard, SIGKILL);
-      waitpid(guard, nullptr, 0);
-      return std::nullopt;
-    }
-    wait_readable(std::array{signals.descriptor(), signals.child_descriptor(), channel}, rest);
+ProcessTree tree_of(const Descendants& descendants, const Deadlines& deadlines) {
+  return {.terminate = [&] { descendants.terminate(deadlines.command); },
+          .await_exit = [&](milliseconds limit) { return descendants.await_exit(limit); },
+          .kill = [&] { descendants.kill_all(deadlines.command); }};
+}
+
+/// Forwards the wrapper's signals to the guard. Sets `exit_status` if the guard has finished.
+GuardProcess::State poll_guard(pid_t guard, int& channel, Signals& signals, int& exit_status) {
+  using enum GuardProcess::State;
+  signals.take_child();
+  while (const auto signal = signals.take()) {
+    send(channel, &*signal, sizeof *signal, MSG_NOSIGNAL);
+    // While it waits for the lock it is stopped together with this process.
+    if (signal->number == SIGCONT) kill(guard, SIGCONT);
   }
+  const ssize_t size = recv(channel, &exit_status, sizeof exit_status, 0);
+  if (size == sizeof exit_status) return kFinished;
+  if (size == 0) channel = -1;
+  // Any child: the first process of a container gets everybody's orphans.
+  int status = 0;
+  for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
+    if (ended != guard) continue;
+    exit_status = WEXITSTATUS(status);
+    return WIFEXITED(status) ? kFinished : kDead;
+  }
+  return kRunning;
 }
 
 int no_guard() {
@@ -130,9 +133,20 @@ tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<
     Guard guard(ends[1], record, signals);
     _exit(work(guard));
   }
-  if (const auto status = wait_for_guard(process, ends[0], record, signals)) return *status;
-  if (record.command != 0) descendants.end(record.command, [&record] { return record.kill_at.load(); });
-  return tl::unexpected(GuardFailure{record.command != 0, record.lease_to_revoke});
+  int channel = ends[0];
+  int exit_status = 0;
+  const auto await_event = [&](milliseconds limit) {
+    wait_readable(std::array{signals.descriptor(), signals.child_descriptor(), channel}, limit);
+    return poll_guard(process, channel, signals, exit_status);
+  };
+  const auto kill_guard = [process] {
+    kill(process, SIGKILL);
+    waitpid(process, nullptr, 0);
+  };
+  const Deadlines& deadlines = record.deadlines;
+  if (supervise_guard(BootClock::now, deadlines, {await_event, kill_guard}, tree_of(descendants, deadlines)))
+    return exit_status;
+  return tl::unexpected(GuardFailure{deadlines.command != 0, record.lease_to_revoke});
 }
 
 std::optional<Signal> Guard::next_signal() {
@@ -152,83 +166,43 @@ std::optional<int> Guard::termination_signal() {
 
 Guard::End Guard::run(Launch launch, ChildProcess::Rest rest, const GuardedLock& held) {
   const client::Lock& lock = held.lock;
+  Supervisor supervisor(BootClock::now,
+                        {held.ttl, [&lock] { return lock.safe_for(); }, held.is_token_confirmed},
+                        record_.deadlines);
   bool is_safe = true;
   launch.mask = signals_.original_mask();
   launch.may_run = [&](pid_t process) {
     setsid();  // only here: COMMAND inherits the session that has the terminal
-    record_deadline(lock.safe_for(), held.ttl);
     if (held.may_revoke) record_.lease_to_revoke = lock.lease();
-    record_.command = process;
-    send(wrapper_, "", 1, MSG_NOSIGNAL);  // wakes it, to see the deadline
-    is_safe = lock.is_safe();
+    is_safe = supervisor.admit(process, [this] { send(wrapper_, "", 1, MSG_NOSIGNAL); });
     return is_safe;
   };
   auto command = ChildProcess::start(std::move(launch), rest);
-  const End end = command ? watch(*command, held)
+  const End end = command ? watch(*command, held, supervisor)
                           : End{is_safe ? End::Cause::kNotStarted : End::Cause::kLost, command.error()};
-  record_.command = 0;
+  record_.deadlines.command = 0;
   return end;
 }
 
-Guard::End Guard::watch(ChildProcess& command, const GuardedLock& held) {
+Guard::End Guard::watch(ChildProcess& command, const GuardedLock& held, Supervisor& supervisor) {
   const LockNews& news = held.news;
-  const milliseconds ttl = held.ttl;
-  while (true) {
+  std::optional<int> status;
+  const auto await_events = [&](milliseconds limit) {
+    wait_readable(std::array{signals_.child_descriptor(), wrapper_, news.lost.descriptor(),
+                             news.asked_to_resign.descriptor()},
+                  limit);
     signals_.take_child();
-    const std::optional<int> status = command.collect();
+    status = command.collect();
     while (const auto signal = next_signal()) command.pass_on(*signal);
     if (news.asked_to_resign.take()) {
       complain("the leader of " + held.lock.name() + " was asked to resign; sending SIGTERM to its command");
       command.pass_on({SIGTERM});
     }
-    const milliseconds left = held.lock.safe_for();
-    if (status && left > milliseconds(0)) return {End::Cause::kFinished, *status};
-    // Derived from the last renewal. A loss sets safe_for() to zero, but does not make the lease expire
-    // sooner.
-    const BootClock::time_point before_expiry = record_.kill_at;
-    const BootClock::time_point kill_at = record_deadline(left, ttl);
-    if (left <= terminate_lead(ttl) || wrapper_gone_at_) {
-      if (left > milliseconds(0)) {
-        command.end([kill_at] { return kill_at; });
-      } else {
-        end_after_loss(command, held, before_expiry);
-      }
-      return {wrapper_gone_at_ ? End::Cause::kWrapperKilled : End::Cause::kLost};
-    }
-    // Often enough that the wrapper sees each renewal long before it would act.
-    wait_readable(std::array{signals_.child_descriptor(), wrapper_, news.lost.descriptor(),
-                             news.asked_to_resign.descriptor()},
-                  std::min(ttl / 10, left - terminate_lead(ttl)));
-  }
-}
-
-void Guard::end_after_loss(const ChildProcess& command, const GuardedLock& held,
-                           BootClock::time_point latest) {
-  BootClock::time_point kill_at = record_.kill_at;
-  bool is_confirmed = true;
-  command.end([&] {
-    const BootClock::time_point asked = BootClock::now();
-    // The request blocks, so it is sent only if it returns before the lease could expire.
-    if (!is_confirmed || asked + kConfirmationTimeout > latest) return kill_at;
-    is_confirmed = held.is_token_confirmed();
-    kill_at = is_confirmed ? std::min(asked + kGraceAfterConfirmation, latest)
-                           : std::min(asked + kGraceAfterLoss, kill_at);
-    record_kill_at(kill_at, held.ttl);
-    return kill_at;
-  });
-}
-
-BootClock::time_point Guard::record_deadline(milliseconds safe_for, milliseconds ttl) {
-  const milliseconds lead = kill_lead(ttl);
-  const BootClock::time_point kill_at =
-      BootClock::now() + (safe_for > lead ? safe_for - lead : kGraceAfterLoss);
-  record_kill_at(kill_at, ttl);
-  return kill_at;
-}
-
-void Guard::record_kill_at(BootClock::time_point kill_at, milliseconds ttl) {
-  record_.kill_at = kill_at;
-  record_.overdue_at = kill_at + kill_lead(ttl) / 2;
+    return Supervisor::Events{status.has_value(), wrapper_gone_at_.has_value()};
+  };
+  if (supervisor.supervise(await_events, tree_of(command.descendants(), record_.deadlines)) && status)
+    return {End::Cause::kFinished, *status};
+  return {wrapper_gone_at_ ? End::Cause::kWrapperKilled : End::Cause::kLost};
 }
 
 void Guard::detach(int status) const {

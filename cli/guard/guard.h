@@ -9,6 +9,7 @@
 #include "cli/guard/boot_clock.h"
 #include "cli/guard/child_process.h"
 #include "cli/guard/signals.h"
+#include "cli/guard/supervisor.h"
 #include "holdfast/lock.h"
 
 /// COMMAND under a lock, by two processes of which either may be killed at any moment:
@@ -19,8 +20,6 @@
 ///
 /// If one of them is gone, the other ends all that COMMAND has started before the lease could be over.
 namespace holdfast::cli {
-
-using std::chrono::milliseconds;
 
 /// News of a lock; it comes on the client's thread and wakes a poll() on this one.
 class Notice {
@@ -45,29 +44,22 @@ struct LockNews {
   Notice asked_to_resign;
 };
 
-/// The time limit for GuardedLock::is_token_confirmed.
-constexpr milliseconds kConfirmationTimeout{200};
-
 /// The lock under which COMMAND runs.
 struct GuardedLock {
   const client::Lock& lock;
   const LockNews& news;
-  milliseconds ttl;  ///< of lock.lease()
-  bool may_revoke;   ///< the wrapper may revoke that lease if the guard fails
-  /// Asks the cluster whether the token still holds the lock. False if there is no response in time.
-  std::function<bool()> is_token_confirmed;
+  milliseconds ttl;                          ///< of lock.lease()
+  bool may_revoke;                           ///< the wrapper may revoke that lease if the guard fails
+  std::function<bool()> is_token_confirmed;  ///< see Supervisor::Lease
 };
 
 /// The guard's side.
 class Guard {
  public:
-  /// What the guard keeps up to date in memory that both processes share: a stopped wrapper reads no
-  /// messages.
+  /// The memory that the guard shares with the wrapper.
   struct Record {
     std::atomic<client::LeaseId> lease_to_revoke;
-    std::atomic<pid_t> command = 0;  ///< 0: nothing runs that depends on the lock
-    std::atomic<BootClock::time_point> kill_at;
-    std::atomic<BootClock::time_point> overdue_at;  ///< if COMMAND runs then, the guard has failed
+    Deadlines deadlines;
   };
   struct End {
     enum class Cause { kFinished, kNotStarted, kLost, kWrapperKilled } cause;
@@ -91,13 +83,7 @@ class Guard {
   bool wait_until(BootClock::time_point time);
 
  private:
-  End watch(ChildProcess& command, const GuardedLock& held);
-  /// Terminates COMMAND after the lock was reported lost. The grace period is extended while the cluster
-  /// confirms the token, as it does after `unlock`, but never beyond `latest`.
-  void end_after_loss(const ChildProcess& command, const GuardedLock& held, BootClock::time_point latest);
-  /// Returns: when what is told to end at this moment is to be killed.
-  BootClock::time_point record_deadline(milliseconds safe_for, milliseconds ttl);
-  void record_kill_at(BootClock::time_point kill_at, milliseconds ttl);
+  End watch(ChildProcess& command, const GuardedLock& held, Supervisor& supervisor);
   std::optional<Signal> next_signal();
 
   const int wrapper_;
