@@ -7,6 +7,7 @@ import socket
 import threading
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import Cluster, eventually, free_ports
 from single_node import SingleNode
 from with_users import WithUsers
@@ -156,6 +157,7 @@ class Register(WithChecks):
                     running.end()
                 eventually(lambda: not is_running(pid), "what the check has started is killed")
 
+    @in_background
     def test_a_removed_instance_keeps_its_lease_and_is_listed_again_when_its_check_passes(self) -> None:
         add(self.cluster, "removed", "127.0.0.1:1", name="other")
         site = Site(self)
@@ -212,6 +214,7 @@ class Daemon(WithChecks):
         self.assertEqual(daemon.json()["note"], f"{name} localhost 127.0.0.1 81")
         self.assertFalse(os.path.exists(self.cluster.dir / "pasted"))
 
+    @in_background
     def test_a_second_one_takes_over_and_the_first_marks_nothing_after_its_lock_was_lost(self) -> None:
         add(self.cluster, "pair", "127.0.0.1:1")
         first = self.spawn("check", "pair", "--every", "100ms", "--ttl", "6s", "--exec", "echo first")
@@ -229,6 +232,7 @@ class Daemon(WithChecks):
 
 
 class OwnCluster(unittest.TestCase):
+    @in_background
     def test_what_changed_in_an_outage_is_marked_after_it(self) -> None:
         site = Site(self)
         with Cluster(members=1) as cluster:

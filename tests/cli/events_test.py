@@ -8,6 +8,7 @@ import time
 import unittest
 import urllib.request
 
+from background import in_background, load_tests  # noqa: F401
 from changing import Changing
 from cluster import PATIENCE, Cluster, eventually
 from single_node import SingleNode
@@ -350,6 +351,7 @@ class Members(unittest.TestCase):
             self.assertEqual([event for event in fields(listed, "type", "name") if event[0].startswith("member_") and event[1] != "n1"],
                              [("member_added", "n2"), ("member_promoted", "n2"), ("member_removed", "n2")])
 
+    @in_background
     def test_a_watch_continues_after_a_restore(self):
         with Cluster(1) as cluster:
             def register(name):
@@ -375,6 +377,7 @@ class Members(unittest.TestCase):
             register("e")
             self.assertEqual(types_before("e").count("cluster_restored"), 1)
 
+    @in_background
     def test_the_timeline_and_a_watch_survive_a_killed_leader_and_a_restart_of_all_members(self):
         with Cluster() as cluster:
             await_events_level(cluster)

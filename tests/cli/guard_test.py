@@ -1,18 +1,23 @@
-"""lock with COMMAND: nothing that COMMAND started runs on beside the next holder, whoever is killed."""
+"""lock with COMMAND: the old holder's processes are gone before the next holder's command starts, whichever process fails.
+
+These tests check order and outcomes. supervisor_test.cc checks the times.
+"""
 import os
 import pathlib
+import re
 import signal
 import sys
 import unittest
 
-from cluster import eventually
+from background import in_background, load_tests  # noqa: F401
+from cluster import BIN, PATIENCE, eventually
 from single_node import SingleNode
+from with_users import WithUsers
 
-# Three processes that ignore SIGTERM and write "a" for as long as they run: COMMAND itself, a child in a session of its own, and
-# a daemon that has lost its parent. Each prints its pid.
+# Three processes that ignore SIGTERM: COMMAND itself, a child in its own session, and a daemon that has lost its parent.
+# Each prints its pid.
 FAMILY = """
-import os, signal, sys, time
-log = os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+import os, signal
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
 if os.fork() == 0:
     os.setsid()
@@ -21,9 +26,7 @@ elif os.fork() == 0:
     if os.fork():
         os._exit(0)
 os.write(1, f"{os.getpid()}\\n".encode())
-while True:
-    os.write(log, b"a")
-    time.sleep(0.005)
+signal.pause()
 """
 
 
@@ -48,73 +51,90 @@ def children(pid):
     return [int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
-class Guard(SingleNode):
-    def setUp(self):
-        self.log = self.cluster.dir / f"{self._testMethodName}.log"
-
-    def start_family(self, name, *words):
+class WithFamily(SingleNode):
+    def start_family(self, name, *words, options=()):
         """Returns: the wrapper, and what runs under it."""
-        running = self.spawn("lock", name, *words, "--", sys.executable, "-c", FAMILY, self.log, options=())
+        running = self.spawn("lock", name, *words, "--", sys.executable, "-c", FAMILY, options=options)
         family = [int(running.line()) for _ in range(3)]
         for pid in family:
             self.addCleanup(lambda pid=pid: runs(pid) and os.kill(pid, signal.SIGKILL))
         return running, family
 
-    def assert_next_never_overlaps(self, name):
-        done = self.run_cli("lock", name, "--", "sh", "-c", 'for i in 1 2 3 4 5; do printf b >>"$0"; sleep 0.05; done', self.log)
-        self.assertEqual(done.status, 0, done)
-        self.assertRegex(self.log.read_text(), "^a+b{5}$")
+    def hand_over(self, fail, options=()):
+        """Calls `fail` with the holder's wrapper while a successor is queued. Returns the wrapper."""
+        wrapper, family = self.start_family("job", "--ttl", "6s", options=options)
+        list_survivors = 'for pid; do test -e /proc/$pid && printf "$pid "; done; echo started'
+        successor = self.spawn("lock", "job", "--", "sh", "-c", list_survivors, "sh", *family, options=())
+        eventually(lambda: self.ok("locks", "job")["locks"][0]["queue"], "the successor is queued")
+        self.assertTrue(all(map(runs, family)))
+        fail(wrapper)
+        self.assertEqual((successor.line(6 + PATIENCE), successor.end()), ("started", 0))
+        return wrapper
 
-    def test_a_killed_wrapper_takes_everything_along_before_the_lock_is_free(self):
-        wrapper, family = self.start_family("killed", "--ttl", "6s")
-        wrapper.send(signal.SIGKILL)
-        self.assert_next_never_overlaps("killed")
-        self.assertFalse(any(runs(pid) for pid in family))
 
-    def test_a_stopped_guard_is_no_different(self):
-        # The wrapper's time to kill the command is a fraction of the TTL. With 1 s, a busy machine can miss it.
-        wrapper, _ = self.start_family("stopped", "--ttl", "8s")
-        os.kill(*children(wrapper.pid), signal.SIGSTOP)
-        self.assert_next_never_overlaps("stopped")
-        self.assertEqual(wrapper.end(), 1)
+@in_background
+class Handover(WithFamily):
+    def test_the_wrapper_is_killed(self):
+        self.hand_over(lambda wrapper: wrapper.send(signal.SIGKILL))
 
-    def test_a_killed_process_group_of_the_wrapper_spares_the_guard(self):
-        wrapper, family = self.start_family("group", "--ttl", "6s")
-        os.killpg(wrapper.pid, signal.SIGKILL)
-        self.assert_next_never_overlaps("group")
-        self.assertFalse(any(runs(pid) for pid in family))
+    def test_the_process_group_of_the_wrapper_is_killed(self):
+        self.hand_over(lambda wrapper: os.killpg(wrapper.pid, signal.SIGKILL))
 
-    def test_a_killed_session_of_the_wrapper_spares_the_guard(self):
-        """What has left the session too is not ended by that."""
-        wrapper, family = self.start_family("session", "--ttl", "6s")
-        for pid in of_session(wrapper.pid):
-            os.kill(pid, signal.SIGKILL)
-        self.assert_next_never_overlaps("session")
-        self.assertFalse(any(runs(pid) for pid in family))
+    def test_the_session_of_the_wrapper_is_killed(self):
+        def kill_session(wrapper):
+            for pid in of_session(wrapper.pid):
+                os.kill(pid, signal.SIGKILL)
+        self.hand_over(kill_session)
 
-    def test_a_command_whose_wrapper_was_killed_may_clean_up(self):
-        command = f"trap 'echo cleaned >{self.log}; exit' TERM; echo ready; while :; do sleep 0.02; done"
-        wrapper = self.spawn("lock", "cleaned", "--ttl", "6s", "--", "sh", "-c", command, options=())
-        self.assertEqual(wrapper.line(), "ready")
-        wrapper.send(signal.SIGKILL)
-        eventually(lambda: self.log.exists() and self.log.read_text() == "cleaned\n", "it has cleaned up")
-
-    def test_if_the_guard_is_killed_the_wrapper_ends_everything(self):
-        wrapper, family = self.start_family("unguarded", "--ttl", "6s")
-        guard, = children(wrapper.pid)
-        os.kill(guard, signal.SIGKILL)
+    def test_the_guard_is_killed(self):
+        wrapper = self.hand_over(lambda wrapper: os.kill(*children(wrapper.pid), signal.SIGKILL))
         self.assertEqual(wrapper.end(), 1)
         self.assertIn("guard", wrapper.errors())
-        self.assertFalse(any(runs(pid) for pid in family))
-        self.assert_next_never_overlaps("unguarded")
 
-    def test_a_stopped_guard_is_replaced_when_the_lock_is_lost(self):
-        wrapper, family = self.start_family("frozen", "--ttl", "6s")
-        guard, = children(wrapper.pid)
-        os.kill(guard, signal.SIGSTOP)
-        self.ok("lease", "revoke", self.ok("locks", "frozen")["locks"][0]["holders"][0]["lease"])
+    def test_the_guard_is_stopped(self):
+        wrapper = self.hand_over(lambda wrapper: os.kill(*children(wrapper.pid), signal.SIGSTOP))
         self.assertEqual(wrapper.end(), 1)
-        self.assertFalse(any(runs(pid) for pid in family))
+        self.assertIn("guard", wrapper.errors())
+
+    def test_the_lock_is_unlocked_while_the_wrapper_is_stopped(self):
+        def unlock(wrapper):
+            wrapper.send(signal.SIGSTOP)
+            self.ok("unlock", "job")
+        self.hand_over(unlock)
+
+
+@in_background
+class CutOff(WithFamily):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(WithUsers(members=1))
+        cls.cluster.enable()
+
+    def test_renewals_fail_while_the_cluster_serves_the_successor(self):
+        """The lease of a removed user cannot be renewed, and expires. The wrapper is stopped, so that it cannot help the guard."""
+        def cut_off(wrapper):
+            wrapper.send(signal.SIGSTOP)
+            self.ok("user", "remove", "ana")
+        self.cluster.add_user("ana", "read,write locks:")
+        wrapper = self.hand_over(cut_off, options=self.cluster.credentials(self.cluster.issue("ana")))
+        wrapper.send(signal.SIGCONT)
+        self.assertEqual(wrapper.end(), 1)
+
+
+class Guard(WithFamily):
+    def test_a_command_whose_wrapper_was_killed_may_clean_up(self):
+        command = "trap 'sleep 0.1; echo cleaned; exit' TERM; echo ready; while :; do sleep 0.02; done"
+        wrapper = self.spawn("lock", "cleaned", "--", "sh", "-c", command, options=())
+        self.assertEqual(wrapper.line(), "ready")
+        wrapper.send(signal.SIGKILL)
+        self.assertEqual(wrapper.line(), "cleaned")
+
+    def test_a_start_through_the_dynamic_loader_renames_the_guard_and_keeps_the_environment(self):
+        loader = re.search(r"/\S*/ld[-.\w]*\.so[.\d]*$", pathlib.Path("/proc/self/maps").read_text(), re.MULTILINE)[0]
+        show = 'echo "$FIRST" $(tr -d "\\0" </proc/$PPID/cmdline)'
+        running = self.cluster.spawn_program("/usr/bin/env", "-i", "FIRST=kept", f"PATH={os.environ['PATH']}", loader, BIN / "holdfast",
+                                             "--endpoints", self.cluster.endpoints, "lock", "loaded", "--", "sh", "-c", show)
+        self.assertEqual((running.line(), running.end()), ("kept command-guard", 0))
 
     def test_what_kills_the_wrapper_by_name_spares_the_guard(self):
         wrapper, _ = self.start_family("named")
@@ -126,7 +146,7 @@ class Guard(SingleNode):
 
     def test_told_to_end_it_ends_those_too_that_left_the_group(self):
         """timeout, for one, runs its command in a process group of its own."""
-        command = "trap 'exit 3' TERM; setsid sh -c 'trap \"exit\" TERM; echo $$; while :; do sleep 0.02; done' & while :; do sleep 0.02; done"
+        command = "trap 'exit 3' TERM; setsid sh -c 'trap \"sleep 0.5; exit\" TERM; echo $$; while :; do sleep 0.02; done' & while :; do sleep 0.02; done"
         wrapper = self.spawn("lock", "left", "--", "sh", "-c", command, options=())
         child = int(wrapper.line())
         wrapper.send(signal.SIGTERM)

@@ -3,8 +3,9 @@ import signal
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from claims import Claims
-from cluster import BIN, eventually
+from cluster import BIN, PATIENCE, eventually
 from guard_test import runs
 
 
@@ -32,7 +33,7 @@ class Jobs(Claims):
         first.process.stdin.close()
         self.assertEqual(second.end(), 0)
         second.process.stdout.read()  # nothing keeps the pipe open
-        eventually(lambda: self.is_free(name), "the time is over")
+        self.ok("lock", name, "--wait", f"{PATIENCE:g}s")
         self.assertGreaterEqual(time.monotonic() - began, 4)
 
     def check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self, name):
@@ -57,6 +58,7 @@ class MinimumHold(Jobs):
         self.ok("unlock", "cron", "--now")
         self.assertTrue(self.is_free("cron"))
 
+    @in_background
     def test_it_counts_from_the_grant(self):
         self.check_it_counts_from_the_grant("least", "1h")
 
@@ -68,6 +70,7 @@ class MinimumHold(Jobs):
         self.assertFalse(runs(int(done.out)))
         self.assertFalse(self.is_free("clean"))
 
+    @in_background
     def test_the_lease_keeps_its_ttl_so_the_holder_notices_unlock_now(self):
         job = self.claim("job", "lock", "noticed", "--at-least", "1h", "--ttl", "8s", "--lost-status", "9", "--", "sleep", "60")
         self.assertEqual(self.ok("lease", "show", job.json()["lease"])["ttl_ms"], 8000)
@@ -76,10 +79,12 @@ class MinimumHold(Jobs):
         self.assertEqual(job.end(), 9)
         self.assertTrue(self.is_free("noticed"))
 
+    @in_background
     def test_it_survives_a_killed_holder(self):
         job = self.claim("killed", "lock", "survives", "--at-least", "1h", "--ttl", "5s", "--", "sh", "-c", "echo started; exec sleep 60")
         self.assertEqual((job.json()["lock"], job.line()), ("survives", "started"))
         job.send(signal.SIGKILL)
+        self.outlast(5)
         eventually(lambda: not self.owners("survives"), "the lease expires")
         self.assertEqual(self.lock("survives")["at_least_owner"], "killed")
         self.assertEqual(self.run_cli("lock", "survives", "--try", "--busy-status", "9").status, 9)
@@ -100,9 +105,13 @@ class MinimumHoldBelowLevel10(Jobs):
         self.check_one_of_three_runs("cron")
         self.assertEqual(self.ok("lease", "show", self.lock("cron")["holders"][0]["lease"])["ttl_ms"], 60_000)
 
-    def test_it_counts_from_the_grant_with_a_shorter_and_a_longer_ttl(self):
-        for ttl in ("3s", "1h"):
-            self.check_it_counts_from_the_grant("least", ttl)
+    @in_background
+    def test_it_counts_from_the_grant_with_a_shorter_ttl(self):
+        self.check_it_counts_from_the_grant("shorter-ttl", "3s")
+
+    @in_background
+    def test_it_counts_from_the_grant_with_a_longer_ttl(self):
+        self.check_it_counts_from_the_grant("longer-ttl", "1h")
 
     def test_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self):
         self.check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start("longer")

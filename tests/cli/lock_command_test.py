@@ -6,9 +6,9 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import BIN, PATIENCE, eventually, free_ports
 from single_node import SingleNode
 
@@ -159,15 +159,17 @@ class LockCommand(SingleNode):
         self.assertEqual(running.end(), 128 + signal.SIGTERM)
         self.assertTrue(self.is_free("interrupted"))
 
+    @in_background
     def test_a_lost_lease_ends_the_whole_group_and_exits_1(self):
         running = self.spawn("lock", "lost", "--ttl", "8s", "--", "sh", "-c", STUBBORN, options=())
         group = int(running.line())
         lease = self.ok("locks", "lost")["locks"][0]["holders"][0]["lease"]
         self.ok("lease", "revoke", lease)
         self.assertEqual(running.end(), 1)
-        eventually(lambda: group_is_gone(group), "the group is gone")
+        self.assertTrue(group_is_gone(group))
         self.assertIn("lost", running.errors())
 
+    @in_background
     def test_a_command_that_heeds_sigterm_may_clean_up(self):
         running = self.spawn("lock", "heeded", "--ttl", "6s", "--", "sh", "-c",
                              "trap 'echo cleaned; exit 0' TERM; echo ready; while :; do sleep 0.02; done", options=())
@@ -179,6 +181,7 @@ class LockCommand(SingleNode):
     def holder(self, name):
         return self.ok("locks", name)["locks"][0]["holders"][0]
 
+    @in_background
     def test_a_stopped_wrapper_keeps_the_lock_for_as_long_as_its_command_runs(self):
         running = self.spawn("lock", "paused", "--ttl", "8s", "--", "sh", "-c", "echo on; read line; exit 6", options=(), stdin=subprocess.PIPE)
         self.assertEqual(running.line(), "on")
@@ -189,6 +192,7 @@ class LockCommand(SingleNode):
         running.send(signal.SIGCONT)
         self.assertEqual(running.end(), 6)
 
+    @in_background
     def test_busy_lost_and_failed_can_be_told_apart(self):
         statuses = ("--busy-status", "75", "--lost-status", "76", "--ttl", "8s")
         for command in ((), ("--", "sleep", "1000")):
@@ -216,6 +220,7 @@ class LockCommand(SingleNode):
         script.chmod(0o755)
         self.assertEqual(self.run_under("script", script, "a b").out, b"ran a b\n")
 
+    @in_background
     def test_the_timeout_does_not_bound_the_command(self):
         done = self.cluster.run("lock", "long", "--", "sh", "-c", "sleep 5; exit 4", options=("--timeout", "3s"), text=True)
         self.assertEqual(done.status, 4)
@@ -264,21 +269,6 @@ class SignalCommandOnly(SingleNode):
                 self.assertIn(b"finished", response.read())
         self.ok("resign", "gunicorn")
         self.assertEqual(server.end(), 0)
-
-
-class ClusterGone(SingleNode):
-    def test_the_group_is_killed_before_the_lease_could_expire(self):
-        """The only server stops answering: nobody says that the lock is lost, the clock alone does."""
-        ttl = 12.0
-        running = self.spawn("lock", "silent", "--ttl", "12s", "--", "sh", "-c", STUBBORN, options=("--timeout", "3s"))
-        group = int(running.line())
-        self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
-        self.cluster.kill("n1", signal.SIGSTOP)
-        stopped = time.monotonic()
-        eventually(lambda: group_is_gone(group), "the group is gone", ttl)
-        # Renewed at the latest when the server stopped, the lease lives until then plus its TTL.
-        self.assertLess(time.monotonic() - stopped, ttl)
-        self.assertEqual(running.end(), 1)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@ import signal
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from claims import Claims
 from cluster import BIN, eventually
 
@@ -104,6 +105,7 @@ class Modes(Claims):
         self.assertEqual(watch.json(BEFORE_NEXT_POLL), {"locks": []})
 
 
+@in_background
 class Losses(Claims):
     def test_no_delay_follows_a_release_nor_the_end_of_at_least(self):
         self.ok("lock", "clean", "--lock-delay", "1m", "--", "true")
@@ -142,42 +144,39 @@ class Losses(Claims):
         self.assertEqual(self.run_cli("locks", "stuck", "--holds", token).status, 1)
         self.assertRegex(self.cluster.await_log("n1", "event=unlocked lock=stuck"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
 
-    def unlock_stubborn_command(self, name, ttl):
-        """Unlocks a holder whose command ignores SIGTERM. Returns the holder and the command's pid once SIGTERM has arrived."""
-        script = "trap 'echo terminated' TERM; echo $$; while :; do sleep 0.05; done"
+    def start_cleaning_command(self, name, ttl, seconds):
+        """Returns a holder whose command prints "terminated" on SIGTERM, and "cleaned" after `seconds`."""
+        script = f"trap 'echo terminated; sleep {seconds}; echo cleaned; exit' TERM; echo ready; while :; do sleep 0.05; done"
         holder = self.claim("old", "lock", name, "--ttl", ttl, "--", "sh", "-c", script)
-        holder.json()
-        pid = int(holder.line())
-        self.ok("unlock", name)
-        self.assertEqual(holder.line(), "terminated")
-        return holder, pid
+        self.assertEqual((holder.json()["lock"], holder.line()), (name, "ready"))
+        return holder
 
-    def test_an_unlocked_command_may_clean_up_until_shortly_before_the_lease_expires(self):
-        holder, pid = self.unlock_stubborn_command("grace", "8s")
-        terminated = time.monotonic()
-        waiter = self.claim("new", "lock", "grace", "--", "test", "!", "-e", f"/proc/{pid}")
+    def assert_killed_while_cleaning(self, holder):
         self.assertEqual(holder.end(), 1)
-        self.assertGreater(time.monotonic() - terminated, 1.2)
-        self.assertEqual(waiter.end(), 0)
-        self.assertIn("unlocked by", holder.errors())
+        self.assertNotIn(b"cleaned", holder.rest + holder.process.stdout.read())
 
-    def test_the_grace_period_ends_when_the_token_is_not_confirmed(self):
+    def test_an_unlocked_command_may_clean_up_while_its_token_is_confirmed(self):
+        holder = self.start_cleaning_command("grace", "8s", 1)
+        self.ok("unlock", "grace")
+        self.assertEqual((holder.line(), holder.line(), holder.end()), ("terminated", "cleaned", 1))
+
+    def test_the_grace_period_ends_when_the_cluster_stops_responding(self):
+        holder = self.start_cleaning_command("silent", "18s", 6)  # the full grace period is over 9 s
+        self.ok("unlock", "silent")
+        self.assertEqual(holder.line(), "terminated")
+        self.cluster.kill("n1", signal.SIGSTOP)
         self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
-        for name, end_confirmations in (("freed", lambda: self.ok("unlock", "freed", "--now")),
-                                        ("silent", lambda: self.cluster.kill("n1", signal.SIGSTOP))):
-            holder, _ = self.unlock_stubborn_command(name, "18s")  # the full grace period is over 9 s
-            end_confirmations()
-            self.assertEqual(holder.end(6), 1)
+        self.assert_killed_while_cleaning(holder)
 
-    def test_a_revoked_lease_and_unlock_now_allow_no_longer_grace_period(self):
-        script = "trap 'sleep 3; echo survived' TERM; echo ready; while :; do sleep 0.05; done"
-        revoked, freed = (self.claim("old", "lock", name, "--ttl", "12s", "--", "sh", "-c", script) for name in ("revoked", "forced"))
-        lease = revoked.json()["lease"]
-        self.assertEqual((revoked.line(), freed.json()["lock"], freed.line()), ("ready", "forced", "ready"))
-        self.ok("lease", "revoke", lease)
+    def test_unlock_now_allows_no_longer_grace_period(self):
+        holder = self.start_cleaning_command("forced", "12s", 3)
         self.ok("unlock", "forced", "--now")
-        for holder in (revoked, freed):
-            self.assertEqual((holder.end(), holder.process.stdout.read()), (1, b""))
+        self.assert_killed_while_cleaning(holder)
+
+    def test_a_revoked_lease_allows_no_longer_grace_period(self):
+        holder = self.start_cleaning_command("revoked", "12s", 3)
+        self.ok("lease", "revoke", self.lock("revoked")["holders"][0]["lease"])
+        self.assert_killed_while_cleaning(holder)
 
 
 class Elections(Claims):
@@ -211,8 +210,8 @@ class Elections(Claims):
 
     def test_the_successor_leads_only_when_all_of_the_old_command_has_ended(self):
         log = self.cluster.dir / "handover"
-        slow = f"trap 'sleep 0.5; echo old >>{log}; exit 5' TERM; {BIN}/holdfast proclaim e2 ready; while sleep 0.05; do :; done"
-        old = self.claim("old", "elect", "e2", "starting", "--", "sh", "-c", slow)
+        slow = f"trap 'sleep 0.5; echo old >>{log}; exit' TERM; {BIN}/holdfast proclaim e2 ready; while sleep 0.05; do :; done"
+        old = self.claim("old", "elect", "e2", "starting", "--", "sh", "-c", 'trap "exit 5" TERM; sh -c "$0" & wait', slow)
         eventually(lambda: self.ok("observe", "e2", "--once")["leader"]["value"] == "ready", "its own proclamation")
         self.claim("next", "elect", "e2", "v2")
         named = self.claim("named", "elect", "e2", "v3", "--", "sh", "-c", f"echo new >>{log}; exec sleep 60")

@@ -6,6 +6,7 @@ import subprocess
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import BIN, PATIENCE, Running, eventually
 from single_node import SingleNode
 
@@ -70,6 +71,7 @@ class Locking(SingleNode):
         self.assertEqual(done.out, b"")
         self.assertLess(time.monotonic() - began, PATIENCE)
 
+    @in_background
     def test_wait_is_bounded_by_itself_and_not_by_the_timeout(self):
         self.hold("waited", "--owner", "alice")
         began = time.monotonic()
@@ -78,11 +80,12 @@ class Locking(SingleNode):
         self.assertGreaterEqual(time.monotonic() - began, 5.0)
         self.assertEqual(self.lock("waited")["queue"], [])
 
+    @in_background
     def test_without_wait_it_waits_as_long_as_it_takes(self):
         holder, first = self.hold("patient")
         waiter = self.spawn("lock", "patient", options=("-o", "json", "--timeout", "3s"), stdin=subprocess.PIPE)
         self.await_queue("patient", 1)
-        eventually(lambda: self.lock("patient")["queue"][0]["waiting_ms"] > 6500, "it has waited for two timeouts")
+        self.outlast(7)  # two timeouts
         self.assertFalse(waiter.has_output())
         holder.process.stdin.close()
         self.assertGreater(waiter.json()["token"], first["token"])
@@ -107,18 +110,21 @@ class Locking(SingleNode):
             self.assertEqual(waiter.end(), 128 + number)
             self.assertEqual(self.lock("given-up")["queue"], [])
 
+    @in_background
     def test_a_killed_holder_is_released_by_the_end_of_its_lease(self):
         holder, _ = self.hold("killed", "--ttl", "6s")
         holder.send(signal.SIGKILL)
         self.assertEqual(self.run_cli("lock", "killed", "--try").status, 1)
         self.ok("lock", "killed", "--wait", "10s")
 
+    @in_background
     def test_a_lost_lock_exits_1(self):
         holder, locked = self.hold("revoked", "--ttl", "6s")
         self.ok("lease", "revoke", locked["lease"])
         self.assertEqual(holder.end(), 1)
         self.assertIn("lost", holder.errors())
 
+    @in_background
     def test_a_lock_lost_while_it_was_stopped_exits_1_once_it_continues(self):
         holder, _ = self.hold("stopped", "--ttl", "2s")
         holder.send(signal.SIGSTOP)
@@ -127,6 +133,7 @@ class Locking(SingleNode):
         self.assertEqual(holder.end(), 1)
         self.assertIn("lost", holder.errors())
 
+    @in_background
     def test_a_stopped_holder_whose_input_ended_meanwhile_exits_1_too(self):
         holder, _ = self.hold("stopped-input", "--ttl", "2s")
         holder.send(signal.SIGSTOP)
@@ -135,9 +142,10 @@ class Locking(SingleNode):
         holder.send(signal.SIGCONT)
         self.assertEqual(holder.end(), 1)
 
+    @in_background
     def test_its_lease_is_kept_alive(self):
         holder, locked = self.hold("kept", "--ttl", "6s")
-        eventually(lambda: self.lock("kept")["holders"][0]["held_ms"] > 9000, "it is held for longer than one renewal lasts")
+        self.outlast(9)  # longer than one renewal lasts
         self.assertEqual(self.lock("kept")["holders"][0]["token"], locked["token"])
         self.assertIsNone(holder.process.poll())
 
@@ -147,6 +155,7 @@ class Locking(SingleNode):
         running.send(signal.SIGTERM)
         self.assertEqual(running.end(), 0)
 
+    @in_background
     def test_an_input_that_never_was_one_is_no_wish_to_release(self):
         """/dev/null is what a script gives to what it starts in the background; closed is what some daemons leave."""
         program = str(BIN / "holdfast")
@@ -156,8 +165,9 @@ class Locking(SingleNode):
             holders[name] = Running(["/bin/sh", "-c", script, program], self.cluster.environment())
             self.addCleanup(holders[name].close)
             holders[name].line()
+        self.outlast(6)
         for name, holder in holders.items():
-            eventually(lambda: self.lock(name)["holders"][0]["held_ms"] > 6500, "it is held for longer than its TTL")
+            self.assertEqual(len(self.lock(name)["holders"]), 1, name)
             holder.send(signal.SIGTERM)
             self.assertEqual(holder.end(), 0, name)
             self.assertEqual(self.lock(name)["holders"], [])

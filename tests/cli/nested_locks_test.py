@@ -1,9 +1,9 @@
 """holdfast commands inside the COMMAND of lock or elect: overtaking, nested readers and proclaim."""
 import os
 import signal
-import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from claims import Claims
 from cluster import BIN, eventually
 from guard_test import children, runs
@@ -79,11 +79,11 @@ class Readers(Nested):
             self.assertEqual(job.line(), f"{outer['token']} {outer['lease']}")
             self.assertEqual((job.end(), writer.end()), (0, 0), job.errors())
 
+    @in_background
     def test_a_reader_follows_the_outer_lease_and_stops_when_the_outer_hold_ends(self):
         outer = self.claim("outer", "lock", "ends", "--ttl", "8s")
         reader, pid = self.start_reader("ends", "--ttl", "1h")
-        started = time.monotonic()
-        eventually(lambda: time.monotonic() - started > 8.5 or not runs(pid), "the outer TTL has passed")
+        self.outlast(8)
         self.assertTrue(runs(pid), reader.errors())
         self.finish(outer)
         self.assertEqual((reader.end(), runs(pid)), (9, False))

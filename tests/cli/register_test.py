@@ -6,6 +6,7 @@ import subprocess
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import BIN, Cluster, eventually, free_ports
 from single_node import SingleNode
 
@@ -31,16 +32,16 @@ class Register(SingleNode):
             done = self.run_cli("register", "weighed", "--id", "one", "--address", "127.0.0.1:80", *words)
             self.assert_refused(done, 2, words[0], words[1])
 
+    @in_background
     def test_it_stays_registered_until_a_signal(self):
-        for number in (signal.SIGTERM, signal.SIGINT):
-            running = self.register("alone", "--ttl", "5s")
-            lease = running.json()["lease"]
-            for _ in range(3):
-                self.cluster.await_renewal(lease)
-            self.assertEqual(self.instances("alone"), ["one"])
+        registered = {number: self.register(number.name, "--ttl", "5s") for number in (signal.SIGTERM, signal.SIGINT)}
+        leases = {number: running.json()["lease"] for number, running in registered.items()}
+        self.outlast(7)  # longer than one renewal lasts
+        for number, running in registered.items():
+            self.assertEqual([one["lease"] for one in self.ok("resolve", number.name)["instances"]], [leases[number]])
             running.send(number)
             self.assertEqual(running.end(), 0)
-            self.assertEqual(self.instances("alone"), [])
+            self.assertEqual(self.instances(number.name), [])
 
     def test_the_end_of_input_does_not_end_it(self):
         running = self.register("deaf", stdin=subprocess.DEVNULL)
@@ -136,6 +137,7 @@ class Starting(SingleNode):
     def listed(self, service, field="health"):
         return [one[field] for one in self.ok("resolve", service)["instances"]]
 
+    @in_background
     def test_it_is_critical_until_its_address_accepts_connections_or_for_30_seconds(self):
         began = time.monotonic()
         worker = self.register("worker")
@@ -192,8 +194,10 @@ class BeforeTheRegistry(unittest.TestCase):
                                 "sh", "-c", "echo started; read line; exit 5", stdin=subprocess.PIPE)
         self.assertEqual(running.line(), "started")
         cluster.start("n1")
+        cluster.await_ready("n1")
         return cluster, running
 
+    @in_background
     def test_a_service_starts_is_listed_once_a_member_is_up_and_hears_of_outages(self):
         cluster, running = self.start()
         self.assertEqual(running.json()["lease"], cluster.ok("resolve", "web")["instances"][0]["lease"])
@@ -223,8 +227,10 @@ class Operated(SingleNode):
     def pause(self, running):
         """Stops the process until its lease has ended."""
         running.send(signal.SIGSTOP)
+        self.outlast(4)
         eventually(lambda: not self.listed(), "the instance is gone with its lease")
 
+    @in_background
     def test_maintenance_holds_over_a_pause_and_a_restart(self):
         running, lease = self.register()
         self.ok("maintenance", "web", "one", "on")
@@ -242,6 +248,7 @@ class Operated(SingleNode):
         self.ok("maintenance", "web", "one", "off")
         self.assertEqual(len(self.listed("--healthy")), 1)
 
+    @in_background
     def test_maintenance_is_set_and_cleared_while_the_instance_is_away(self):
         running, _ = self.register()
         self.pause(running)
@@ -270,10 +277,12 @@ class Operated(SingleNode):
         again.send(signal.SIGTERM)
         self.assertEqual(again.end(), 0)
 
+    @in_background
     def test_a_service_that_was_deregistered_while_it_stood_still_stays_away(self):
         running, lease = self.register()
         running.send(signal.SIGSTOP)
         self.ok("deregister", "web", "one")
+        self.outlast(4)
         eventually(lambda: self.run_cli("lease", "show", lease).status == 1, "its lease has ended, too")
         running.send(signal.SIGCONT)
         eventually(lambda: "deregistered" in running.errors(), "its owner is told")
@@ -301,6 +310,7 @@ class Outage(SingleNode):
         self.addCleanup(lambda: running.process.poll() is None and os.kill(service, signal.SIGKILL))  # else it outlives a failed test
         return running
 
+    @in_background
     def test_a_command_outlives_an_outage_that_is_longer_than_its_lease(self):
         running = self.start("trap 'exit 4' TERM; while :; do echo serving; sleep 0.05; done")
         self.cluster.kill("n1")

@@ -6,6 +6,7 @@ import threading
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import PATIENCE, eventually
 from with_users import WithUsers, password_of
 
@@ -77,6 +78,7 @@ class Rotation(unittest.TestCase):
         eventually(lambda: "invalid" in running.errors(), f"{running.words} reports the rejection", 2 * PATIENCE)
         self.assertIsNone(running.process.poll(), running.errors())
 
+    @in_background
     def test_lock_register_and_render_survive_a_rotation_and_a_restart(self):
         cluster, secrets = self.cluster, self.secrets()
         holders = [secret.spawn("lock", secret.user, "--ttl", "15s", stdin=subprocess.PIPE) for secret in secrets]
@@ -149,9 +151,11 @@ class Rotation(unittest.TestCase):
             self.assertEqual(running[name].end(), 0, running[name].errors())
         self.assertEqual(running["watch"].errors().count("\n"), 1, running["watch"].errors())
 
+    @in_background
     def test_commands_wait_for_a_token_file_that_is_updated_late(self):
         self.check_late_update("token", Secret.rename)
 
+    @in_background
     def test_commands_wait_for_a_password_file_that_is_updated_late(self):
         self.check_late_update("password", Secret.rewrite)
 
@@ -193,6 +197,7 @@ class Rotation(unittest.TestCase):
                      "check web", "observe a", "lease keep-alive 1"):
             self.assertIn("the token is invalid", cluster.refusal(secret.path, *line.split()))
 
+    @in_background
     def test_a_command_switches_to_a_newer_login_of_the_same_user(self):
         cluster = self.cluster
         cluster.add_user("ana", "read keys:")

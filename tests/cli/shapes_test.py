@@ -4,6 +4,7 @@ import re
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import eventually
 from single_node import SingleNode
 
@@ -137,6 +138,7 @@ class Leases(SingleNode):
         self.assertEqual(refused.status, 1)
         self.assertIn(lease, refused.err.decode())
 
+    @in_background
     def test_keep_alive_renews_until_a_signal(self):
         lease = self.ok("lease", "grant", "5s")["lease"]
         keeper = self.spawn("lease", "keep-alive", lease)
@@ -145,6 +147,7 @@ class Leases(SingleNode):
         self.assertEqual(self.run_cli("lease", "show", lease).status, 0)
         keeper.process.terminate()
         self.assertEqual(keeper.end(), 0)
+        self.outlast(5)
         eventually(lambda: self.run_cli("lease", "show", lease).status == 1, "the lease ends without renewals")
 
     def test_keep_alive_of_a_lease_that_is_revoked_exits_1(self):

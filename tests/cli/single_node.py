@@ -1,7 +1,8 @@
 """One server for all tests of a file: each test uses keys and names of its own."""
+import time
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, eventually
 
 
 class SingleNode(unittest.TestCase):
@@ -25,6 +26,12 @@ class SingleNode(unittest.TestCase):
         running = self.cluster.spawn(*words, **how)
         self.addCleanup(running.close)
         return running
+
+    def outlast(self, seconds):
+        """Returns when a lease that is granted now with this TTL has expired. Polls only once the expiry is due."""
+        lease = self.ok("lease", "grant", f"{seconds}s")["lease"]
+        time.sleep(seconds)
+        eventually(lambda: self.run_cli("lease", "show", lease).status == 1, "the lease expires")
 
     def assert_keys(self, found, *names):
         self.assertEqual(list(found), list(names))

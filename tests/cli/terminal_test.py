@@ -9,6 +9,7 @@ import termios
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import BIN, PATIENCE, eventually
 from single_node import SingleNode
 
@@ -111,6 +112,7 @@ class Terminal(SingleNode):
             self.assertNotIn("went-on", shell.see(PROMPT))
         self.assertEqual((self.ok("locks", "job")["locks"], self.ok("resolve", "job")["instances"]), ([], []))
 
+    @in_background
     def test_the_lock_outlasts_ctrl_z_for_longer_than_its_ttl(self):
         shell = self.shell()
         shell.enter("holdfast lock stops --ttl 8s -- sh -c 'echo on-$((1+1)); read word; echo got-$word; exit 4'", "on-2")

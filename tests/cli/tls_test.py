@@ -3,6 +3,7 @@ import os
 import subprocess
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import BIN, Cluster
 
 
@@ -44,6 +45,7 @@ class Tls(unittest.TestCase):
         self.ok("holdfast", "--certs", "web", "lock", "x", "--", "sh", "-c", script, PATH=path)
         self.ok("holdfast", "--certs", "web", "register", "s", "--id", "a", "--address", "127.0.0.1:1", "--", "sh", "-c", script, PATH=path)
 
+    @in_background
     def test_who_is_refused_reads_why_and_that_nothing_was_changed(self):
         for options, reason in (([], "TLS"), (["--ca", self.web / "ca.pem"], "requires a certificate"), (["--tls", "required"], "not signed by a trusted CA")):
             done = self.run_program("holdfast", *options, "--timeout", "2s", "put", "refused", "v")
@@ -55,17 +57,20 @@ class Tls(unittest.TestCase):
         self.assertEqual(done.returncode, 1, done)
         self.assertIn("certs: nowhere", done.stderr)
 
+    @in_background
     def test_who_is_refused_does_not_wait_for_a_lock_for_ever(self):
         for options, reason in (([], "TLS"), (["--ca", self.web / "ca.pem"], "requires a certificate"), (["--tls", "required"], "not signed by a trusted CA")):
             done = self.run_program("holdfast", *options, "lock", "refused", "--", "true")
             self.assertEqual(done.returncode, 3, done)
             self.assertIn(reason, done.stderr)
 
+    @in_background
     def test_who_is_refused_starts_no_service(self):
         done = self.run_program("holdfast", "--timeout", "3s", "register", "s", "--id", "a", "--address", "127.0.0.1:1", "--", "echo", "started")
         self.assertEqual((done.returncode, done.stdout), (3, ""), done)
         self.assertIn("TLS", done.stderr)
 
+    @in_background
     def test_an_https_endpoint_is_never_called_in_plaintext(self):
         endpoint = f"https://{self.cluster.endpoints}/"
         self.assertIn("not signed by a trusted CA", self.run_program("holdfast", "status", HOLDFAST_ENDPOINTS=endpoint, HOLDFAST_TIMEOUT=3).stderr)

@@ -5,6 +5,7 @@ import subprocess
 import time
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import BIN, Cluster
 
 
@@ -173,6 +174,7 @@ class Usage(unittest.TestCase):
             self.assertIn(b"Usage", done.out)
 
 
+@in_background
 class Unreachable(unittest.TestCase):
     def test_without_a_cluster_every_command_exits_3_within_its_timeout(self):
         cluster = Cluster(members=1)

@@ -3,6 +3,7 @@ import json
 import subprocess
 import unittest
 
+from background import in_background, load_tests  # noqa: F401
 from cluster import eventually
 from with_users import WithUsers, basic, bearer, request
 
@@ -176,6 +177,7 @@ class Enabled(unittest.TestCase):
         self.assert_ends(claim, "lacks the permission write lock:eva")
         self.assertEqual(self.cluster.lock("eva")[1], [])
 
+    @in_background
     def test_all_that_a_user_has_begun_outlasts_its_token_and_ends_with_the_user(self):
         cluster, token = self.cluster, self.team("fay")
         keys, services, claim, holder = self.hold_and_wait(token, "fay")
