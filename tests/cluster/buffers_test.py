@@ -7,7 +7,7 @@ import select
 import unittest
 
 import bulk
-from cluster import PATIENCE, Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually, has_sanitizer
 from stalled_clients import (MIB, PARTIAL_REQUESTS, connect, http1_request, http2_request, metric, over_budget, stalled, start_http2,
                              unread_http2)
 
@@ -30,7 +30,8 @@ class Buffers(unittest.TestCase):
                 before = memory_bytes(cluster, "VmHWM")
                 with over_budget(cluster, "requests", send, 60):
                     cluster.ok("put", "k", "v")
-                self.assertLess(memory_bytes(cluster, "VmHWM") - before, 100 * MIB)  # 180 MiB were sent
+                if not has_sanitizer():
+                    self.assertLess(memory_bytes(cluster, "VmHWM") - before, 100 * MIB)  # 180 MiB were sent
                 self.assertRegex(cluster.log("n1"), r"event=client_evicted address=127\.0\.0\.1:\d+ buffers=requests")
 
     def test_partial_requests_are_bounded_over_tls(self):
@@ -54,7 +55,8 @@ class Buffers(unittest.TestCase):
             before = memory_bytes(cluster, "VmSize")
             with stalled(cluster, lambda link: link.sendall(bytes(4) + (500_000).to_bytes(4, "little") + bytes(8192)), 400):
                 eventually(lambda: metric(cluster, "buffer_bytes", "requests") == 400 * 8192, "all frames have begun")
-                self.assertLess(memory_bytes(cluster, "VmSize") - before, 400 * MIB)  # 1.6 GB were announced
+                if not has_sanitizer():
+                    self.assertLess(memory_bytes(cluster, "VmSize") - before, 400 * MIB)  # 1.6 GB were announced
 
     def test_an_evicted_http_request_gets_status_503(self):
         with Cluster(members=1, options=SMALL) as cluster, over_budget(cluster, "requests", PARTIAL_REQUESTS["HTTP/1.1"], 6) as links:

@@ -10,18 +10,19 @@ import unittest
 
 import bulk
 from changing import Changing
-from cluster import BIN, FIXED_LEADER, STABLE_LEADER, eventually
+from cluster import BIN, FIXED_LEADER, STABLE_LEADER, eventually, has_sanitizer
 
 MIB = 1 << 20
-# A sanitizer reserves terabytes of address space, so it cannot run under a resource limit.
-needs_prlimit = unittest.skipIf(not shutil.which("prlimit") or b"san_init" in (BIN / "holdfastd").read_bytes(),
-                                "prlimit is not installed, or the server is built with a sanitizer")
+needs_prlimit = unittest.skipUnless(shutil.which("prlimit"), "prlimit is not installed")
 
 
 class Limited(Changing):
+    """A sanitizer reserves terabytes of address space, so its members get the limit as an option, which the kernel does not enforce."""
+
     def __init__(self, members, limit, options=()):
-        super().__init__(members, options=options)
-        self.prefix = ["prlimit", "--core=0", limit]
+        size = f"{int(limit.partition('=')[2]) // MIB}MiB"
+        super().__init__(members, options=("--max-memory", size, *options) if has_sanitizer() else options)
+        self.prefix = [] if has_sanitizer() else ["prlimit", "--core=0", limit]
 
     def joining_words(self, name, *more):
         return self.prefix + super().joining_words(name, *more)
@@ -37,19 +38,26 @@ def write(cluster, total, value_bytes, keys=10 ** 9):
                    capture_output=True, timeout=120, check=False, env=cluster.environment())
 
 
+def revision(cluster):
+    return cluster.ok("get", "shop/marker")["revision"]
+
+
 def fill(cluster, total, value_bytes):
     """A fast writer stops short of the quota, because its pending writes and its session count too."""
     write(cluster, total, value_bytes)
     leader, numbers = cluster.endpoint(cluster.leader()), itertools.count()
 
     def is_full():
-        put = {"key": f"/more/{next(numbers)}", "value": "x" * max(value_bytes, 10_000)}
-        status, response = bulk.post(leader, "config/put", {"put": put})
+        for number in itertools.islice(numbers, 100):
+            status, response = bulk.post(leader, "config/put", {"put": {"key": f"/more/{number}", "value": "x" * max(value_bytes, 10_000)}})
+            if status != 200:
+                break
         message = "" if status == 200 else response["error"]["message"]
         # While the message suggests a compaction, the leader is about to compact by itself, which frees memory.
         return "new keys" in message and "holdfast compact" not in message
     eventually(is_full, "new keys are rejected", 60)
-    bulk.grant_leases(leader, [0] * 100)  # keeps the state above the quota when a session expires
+    for _ in range(100):  # These leases keep the state above the quota when a session expires.
+        eventually(lambda: bulk.post(leader, "leases/grant", {"ttlMs": 3_600_000})[0] == 200, "a checkpoint frees the recent writes")
 
 
 def page(cluster, name, path):
@@ -129,15 +137,23 @@ class FastWriter(unittest.TestCase):
             write(cluster, 150, 500_000, keys=100)
             follower = "n2" if cluster.leader() == "n1" else "n1"
             cluster.kill(follower)
-            write(cluster, 80, 500_000, keys=100)
+            goal = revision(cluster) + 80
+
+            def is_far_behind():
+                write(cluster, max(1, goal - revision(cluster)), 500_000, keys=100)
+                return revision(cluster) >= goal
+            # A busy cluster rejects many writes. If it accepts too few, the follower catches up from the log.
+            eventually(is_far_behind, "the follower has missed 80 writes", 120)
             cluster.start(follower)
             write(cluster, 150, 500_000, keys=100)
             await_caught_up(cluster, "1")
             cluster.await_log(follower, "event=snapshot_installed")
 
+    @unittest.skipIf(has_sanitizer(), "a sanitizer cannot run under a resource limit")
     def test_a_failed_allocation_is_logged_as_out_of_memory(self):
         for log_format in ("text", "json"):
-            with self.subTest(log_format), Limited(1, f"--data={120 * MIB}", ("--max-memory", "0", "--log-format", log_format)) as cluster:
+            options = ("--max-memory", "0", "--log-format", log_format)
+            with self.subTest(log_format), Limited(1, f"--data={120 * MIB}", options) as cluster:
                 write(cluster, 200, 1_000_000)
                 self.assertEqual(cluster.servers["n1"].wait(15), 71)
                 last = cluster.log("n1").splitlines()[-1]

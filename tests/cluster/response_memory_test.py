@@ -11,10 +11,13 @@ import subprocess
 import time
 import unittest
 
+import background
 import bulk
 from cluster import BIN, PATIENCE, eventually
 from memory_test import Limited, needs_prlimit
 from stalled_clients import DATA, MIB, connect, frame, http1_request, http2_request, metric, stalled, start_http2
+
+load_tests = background.load_tests
 
 WINDOW_UPDATE = 8
 WATCHERS = 1500
@@ -48,8 +51,7 @@ def small_member():
 
 
 def put(cluster, key, size):
-    status, response = bulk.post(cluster.endpoint("n1"), "config/put", {"put": {"key": key, "value": "v" * size}})
-    assert status == 200, response
+    bulk.put(cluster.endpoint("n1"), key, "v" * size)
 
 
 def store_logs(cluster, count):
@@ -164,11 +166,12 @@ class ResponseMemory(unittest.TestCase):
                     last[0].recv(1)
             cluster.ok("put", "k", "v")
 
+    @background.case
     def test_many_watchers_that_do_not_read(self):
         for protocol, watch in WATCHES.items():
             with self.subTest(protocol), small_member() as cluster, contextlib.ExitStack() as stack:
-                for _ in range(WATCHERS):
-                    open_stalled(cluster, stack, watch).recv(1)
+                with concurrent.futures.ThreadPoolExecutor(50) as pool:
+                    list(pool.map(lambda send: open_stalled(cluster, stack, send).recv(1), [watch] * WATCHERS))
                 put(cluster, "big", 1_000_000)
                 wait_until_stalled(cluster)
                 cluster.ok("put", "k", "v")
