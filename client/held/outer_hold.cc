@@ -84,7 +84,7 @@ kj::Promise<Error> OuterHold::follow() {
 }
 
 kj::Promise<Error> OuterHold::poll_lease() {
-  return timer(state_->safe_for() / kPollsPerSafeTime)
+  return timer(std::max<Duration>(state_->safe_for() / kPollsPerSafeTime, kMinPollInterval))
       .then([this] { return refresh(); })
       .then([this](Result<void> refreshed) -> kj::Promise<Error> {
         if (!refreshed && refreshed.error().code == Errc::kLeaseNotFound) return std::move(refreshed.error());
@@ -118,8 +118,7 @@ kj::Promise<Error> OuterHold::watch_lock(const std::string& lock, std::uint64_t 
 }
 
 kj::Promise<void> OuterHold::timer(Duration duration) {
-  return engine_.loop().timer().afterDelay(
-      delay(std::clamp<Duration>(duration, kMinPollInterval, kMaxPollInterval)));
+  return engine_.loop().timer().afterDelay(delay(std::min<Duration>(duration, kMaxPollInterval)));
 }
 
 }  // namespace holdfast::sdk
