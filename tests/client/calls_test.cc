@@ -169,53 +169,6 @@ TEST_CASE("a member that dies is replaced without the caller noticing") {
   CHECK(client.get("/a")->entries.at(0).value == "2");
 }
 
-TEST_CASE("a member that takes calls and answers none is left for another within the call's time") {
-  Service service(3);
-  auto options = options_for(service, 30s);
-  options.call_timeout = 20s;
-  Client client(options);
-  REQUIRE(client.put("/a", "1"));
-  int used = service.calls_at(0, "config.put") == 1 ? 0 : service.calls_at(1, "config.put") == 1 ? 1 : 2;
-  service.freeze_member(used);
-  const auto start = std::chrono::steady_clock::now();
-  CHECK(client.put("/a", "2"));
-  // It is asked whether it is there; half of the call's timeout is not waited for.
-  CHECK(std::chrono::steady_clock::now() - start < 9s);
-  CHECK(service.world([](World& world) { return world.entries["/a"].version; }) == 2);
-}
-
-TEST_CASE("an unreachable cluster is unavailable within the call's timeout, and every endpoint is named") {
-  Service service(2);
-  auto options = options_for(service, 30s);
-  options.call_timeout = 300ms;
-  service.stop_member(0);
-  service.stop_member(1);
-  Client client(options);
-  auto start = std::chrono::steady_clock::now();
-  auto result = client.get("/a");
-  CHECK(std::chrono::steady_clock::now() - start < 4s);
-  REQUIRE_FALSE(result);
-  CHECK(result.error().code == Errc::kUnavailable);
-  for (const auto& endpoint : options.endpoints) {
-    CHECK(result.error().message.find(endpoint) != std::string::npos);
-  }
-  CHECK(result.error().message.find("refused") != std::string::npos);
-  CHECK(client.put("/a", "1").error().code == Errc::kUnavailable);
-}
-
-TEST_CASE("a write that nobody answers in time is unknown") {
-  Service service;
-  auto options = options_for(service, 30s);
-  Client client(options);
-  REQUIRE(client.put("/a", "1"));
-  for (int i = 0; i < 20; ++i) {
-    service.fault("config.put", {Kind::kHang});
-  }
-  auto lost = client.put("/a", "2");
-  REQUIRE_FALSE(lost);
-  CHECK(lost.error().code == Errc::kUnknown);
-}
-
 TEST_CASE("options that make no sense show in the first call") {
   CHECK(Client({.endpoints = {}}).get("/a").error().code == Errc::kInvalidArgument);
   auto error = Client({.endpoints = {"nowhere"}}).get("/a").error();

@@ -8,11 +8,12 @@
 #include "client/checks/probe.h"
 #include "holdfast/health_check.h"
 #include "tests/catch.h"
-#include "tests/client/options.h"
+#include "tests/client/manual_time.h"
 
 using namespace holdfast::client;
 using namespace std::chrono_literals;
 using holdfast::fake::eventually;
+using holdfast::fake::ManualTime;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
 using holdfast::fake::World;
@@ -69,9 +70,12 @@ bool becomes(Client& client, Health health) {
 }
 
 /// Returns: the instance as it is first registered again.
-Instance after_lost_lease(Service& service, Client& client, const Registration& registration) {
+Instance after_lost_lease(
+    Service& service, Client& client, const Registration& registration,
+    const std::function<void()>& await_renewal = [] {}) {
   const LeaseId lost = registration.lease();
   service.world([&](World& world) { world.end_lease(lost.value); });
+  await_renewal();
   Instance again;
   REQUIRE(eventually([&] { return !(again = only_instance(client)).id.empty(); }));
   CHECK(again.lease != lost);
@@ -278,9 +282,8 @@ TEST_CASE("a check that hangs holds up neither keepalives nor the end of its reg
   CHECK(registration->deregister());
 }
 
-TEST_CASE("a mark counts when the instance is registered again, unless it is overdue") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "a mark counts when the instance is registered again, unless it is overdue") {
+  Client& client = connect();
   const milliseconds interval = GENERATE(milliseconds(1h), 1ms);
   auto registration = client.register_instance(
       "web", {.id = "1", .check = {.kind = HealthCheck::Kind::kTtl, .interval = interval}}, {.ttl = 4s});
@@ -288,27 +291,25 @@ TEST_CASE("a mark counts when the instance is registered again, unless it is ove
   CHECK(only_instance(client).health == Health::kCritical);
   REQUIRE(registration->mark(Health::kWarning, "slow"));
   CHECK(registration->mark(Health::kPassing, "\xff").error().code == Errc::kInvalidArgument);
-  CHECK(after_lost_lease(service, client, *registration).note ==
+  CHECK(after_lost_lease(service, client, *registration, [&] { clock.advance(3s); }).note ==
         (interval == 1h ? "slow" : "not marked in time"));
 }
 
-TEST_CASE("a mark that is made while the instance is registered again is not undone") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "a mark that is made while the instance is registered again is not undone") {
+  Client& client = connect();
   auto registration = client.register_instance("web", {.id = "1"}, {.ttl = 4s});
   REQUIRE(registration);
   for (int refusal = 0; refusal < 4; ++refusal) {
     service.fault("registry.register", {holdfast::fake::Fault::Kind::kRefuse, holdfast::Errc::kUnavailable});
   }
   service.world([&](World& world) { world.end_lease(registration->lease().value); });
-  REQUIRE(eventually([&] { return service.calls("registry.register") >= 2; }));
+  REQUIRE(clock.advance_until([&] { return service.calls("registry.register") >= 2; }));
   CHECK(registration->mark(Health::kWarning));
   CHECK(only_instance(client).health == Health::kWarning);
 }
 
-TEST_CASE("an update changes the details for good, and keeps the id and another's mark") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "an update changes the details for good, and keeps the id and another's mark") {
+  Client& client = connect();
   auto registration = client.register_instance("web", {.id = "1", .tags = {"blue"}}, {.ttl = 6s});
   REQUIRE(registration);
   REQUIRE(client.mark("web", "1", Health::kWarning, "by hand"));
@@ -317,7 +318,8 @@ TEST_CASE("an update changes the details for good, and keeps the id and another'
   CHECK(only_instance(client).note == "by hand");
   service.fault("registry.register", {holdfast::fake::Fault::Kind::kRefuse, holdfast::Errc::kLimitExceeded});
   CHECK(registration->update({.tags = {"refused"}}).error().code == Errc::kLimitExceeded);
-  CHECK(after_lost_lease(service, client, *registration).tags == std::vector<std::string>{"green"});
+  CHECK(after_lost_lease(service, client, *registration, [&] { clock.advance(3s); }).tags ==
+        std::vector<std::string>{"green"});
   REQUIRE(registration->deregister());
   CHECK(registration->update({}).error().code == Errc::kInstanceNotFound);
   CHECK(registration->mark(Health::kPassing).error().code == Errc::kInstanceNotFound);

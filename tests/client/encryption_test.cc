@@ -4,13 +4,14 @@
 
 #include "tests/catch.h"
 #include "tests/client/certificates.h"
-#include "tests/client/options.h"
+#include "tests/client/manual_time.h"
 
 using namespace holdfast;
 using namespace std::chrono_literals;
 using client::Client;
 using client::TlsOptions;
 using fake::Certificates;
+using fake::ManualTime;
 using fake::options_for;
 using fake::Service;
 using Callers = tls::Settings::Callers;
@@ -33,8 +34,9 @@ client::Options with_tls(const Service& service, TlsOptions tls) {
 }
 
 /// Of calls that reach nobody: each says why, and that nothing was changed.
-void check_unreachable(client::Options options, const std::string& reason) {
-  options.call_timeout = std::chrono::seconds(3);  // the put can wait for all of it
+void check_unreachable(ManualTime& time, const TlsOptions& tls, const std::string& reason) {
+  client::Options options = with_tls(time.service, tls);
+  options.call_timeout = 100ms;
   Client client(options);
   const auto put = client.put("/a", "1");
   REQUIRE_FALSE(put);
@@ -127,20 +129,20 @@ TEST_CASE("a client with a certificate is served by members that require one") {
 TEST_CASE("a member's refusal is told by every call, also by a write that could not be repeated") {
   const Certificates made;
   const Certificates others;
-  Service service(1, made.for_members(Callers::kMustBeCertified));
+  ManualTime time(1, made.for_members(Callers::kMustBeCertified));
   const std::string ca = made.issue("web", false) + "/ca.pem";
-  check_unreachable(with_tls(service, {.ca = ca}), "requires a certificate");
+  check_unreachable(time, {.ca = ca}, "requires a certificate");
   const std::string stranger = others.issue("web", false);
-  check_unreachable(with_tls(service, {.certs = stranger}), "not signed by a trusted CA");
-  check_unreachable(with_tls(service, {.certs = stranger, .ca = ca}), "rejected the certificate");
-  check_unreachable(with_tls(service, {}), "TLS");
-  CHECK(service.calls("config.put") == 0);
+  check_unreachable(time, {.certs = stranger}, "not signed by a trusted CA");
+  check_unreachable(time, {.certs = stranger, .ca = ca}, "rejected the certificate");
+  check_unreachable(time, {}, "TLS");
+  CHECK(time.service.calls("config.put") == 0);
 }
 
 TEST_CASE("members without TLS are reached in plaintext only if TLS is optional") {
   const Certificates made;
-  Service service;
+  ManualTime time;
   const std::string certs = made.issue("web", false);
-  check_unreachable(with_tls(service, {.certs = certs}), "TLS");
-  CHECK(Client(with_tls(service, {.use = TlsOptions::Use::kOptional, .certs = certs})).put("/a", "1"));
+  check_unreachable(time, {.certs = certs}, "TLS");
+  CHECK(Client(with_tls(time.service, {.use = TlsOptions::Use::kOptional, .certs = certs})).put("/a", "1"));
 }

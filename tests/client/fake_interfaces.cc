@@ -95,7 +95,11 @@ class LeasesServer final : public net::CancellableServer<schema::Leases> {
       ok.setLease(found->first);
       ok.setTtlMs(found->second);
       ok.setRemainingMs(found->second / 2);
-      ok.initAttached(1).set(0, "key:/a");
+      std::string attached = "key:/a";
+      for (const auto& [name, claims] : visit.world().locks) {
+        if (!claims.empty() && claims.front().lease == found->first) attached = "lock:" + name;
+      }
+      ok.initAttached(1).set(0, attached);
       return kj::READY_NOW;
     });
   }
@@ -385,6 +389,14 @@ class LocksServer final : public net::CancellableServer<schema::Locks> {
         return kj::READY_NOW;
       }
       auto& claims = world.locks[text(wish.getLock())];
+      for (const std::uint64_t outer : wish.getInside()) {
+        if (wish.getMode() != schema::Locks::Mode::SHARED || claims.empty() || claims.front().lease != outer)
+          continue;
+        auto nested = c.getResults().initOutcome().initOk();
+        nested.setToken(claims.front().token);
+        nested.setOuterLease(outer);
+        return kj::READY_NOW;
+      }
       auto claim = std::find_if(claims.begin(), claims.end(),
                                 [&](const Claim& other) { return other.lease == wish.getLease(); });
       if (claim == claims.end()) {

@@ -69,6 +69,7 @@ class World {
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> outcomes;  ///< (session, sequence)
   std::vector<Stamped> stamps;          ///< of every write that came, also when it was answered from outcomes
   std::uint64_t executed = 0;           ///< writes that really ran
+  std::uint32_t last_timeout_ms = 0;    ///< of a write
   std::uint64_t fed = 0;                ///< changes sent to watchers
   bool of_first_release = false;        ///< its members do not know the options of watches
   bool tells_progress = false;          ///< to watchers, whenever something else changes
@@ -80,6 +81,7 @@ class World {
   template <typename F>
   Result<std::uint64_t> once(schema::Call::Reader call, F run) {
     stamps.push_back({call.getSession(), call.getSequence(), call.getAcknowledgedBelow()});
+    last_timeout_ms = call.getTimeoutMs();
     if (call.getSession() == 0) {
       ++executed;
       return run();

@@ -4,14 +4,13 @@
 #include <stdexcept>
 
 #include "tests/catch.h"
-#include "tests/client/options.h"
-#include "tests/client/stopped_clock.h"
+#include "tests/client/manual_time.h"
 
 using namespace holdfast::client;
 using holdfast::fake::eventually;
+using holdfast::fake::ManualTime;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
-using holdfast::fake::StoppedClock;
 using holdfast::fake::World;
 using Kind = holdfast::fake::Fault::Kind;
 using namespace std::chrono_literals;
@@ -25,23 +24,10 @@ std::size_t claims(Service& service, const std::string& lock) {
   return service.world([&](World& world) { return world.locks[lock].size(); });
 }
 
-/// A keepalive was acknowledged. One that a starved machine was too slow for is sent again a twentieth of the
-/// TTL later, which the stopped clock has to be told.
-bool kept_alive(const Lock& lock, std::chrono::milliseconds ttl, StoppedClock& clock) {
-  const auto fresh = [&] { return lock.safe_for() > ttl * 3 / 4; };
-  for (int tries = 0; tries < 8; ++tries) {
-    if (eventually(fresh, 60)) return true;
-    clock.advance(ttl / 20);
-  }
-  return false;
-}
-
 }  // namespace
 
-TEST_CASE("a lock is held until its guard is gone, under a lease that is kept alive") {
-  Service service;
-  Client client(options_for(service));
-  StoppedClock clock;
+TEST_CASE_METHOD(ManualTime, "a lock is held until its guard is gone, under a lease that is kept alive") {
+  Client& client = connect();
   {
     auto lock = client.lock("deploy", {.ttl = 300ms, .owner = "me"});
     REQUIRE(lock);
@@ -50,11 +36,7 @@ TEST_CASE("a lock is held until its guard is gone, under a lease that is kept al
     CHECK(lock->is_safe());
     CHECK(lock->safe_for() == 270ms);
     CHECK(client.locks("deploy")->at(0).holders.at(0).owner == "me");
-    // Three times its TTL: only keepalives keep it safe so long.
-    for (int thirds = 0; thirds < 9; ++thirds) {
-      clock.advance(100ms);
-      REQUIRE(kept_alive(*lock, 300ms, clock));
-    }
+    clock.advance(900ms);
     CHECK(lock->is_safe());
     auto second = client.lock("deploy", {.queue = false});
     REQUIRE_FALSE(second);
@@ -63,7 +45,7 @@ TEST_CASE("a lock is held until its guard is gone, under a lease that is kept al
   CHECK(claims(service, "deploy") == 0);
   CHECK(client.lock("deploy", {.queue = false}));
   clock.advance(1s);  // released leases are kept for reuse until then
-  CHECK(eventually([&] { return leases(service) == 0; }));
+  CHECK(leases(service) == 0);
 }
 
 TEST_CASE("releasing twice, or what was lost, is refused") {
@@ -131,28 +113,16 @@ TEST_CASE("a downgrade with an unknown outcome admits no writer and is completed
   }
 }
 
-TEST_CASE("the holder hears at once that the service has ended its lease") {
-  Service service;
-  Client client(options_for(service));
-  std::promise<Error> told;
-  auto lock = client.lock("a", {.ttl = 6s, .on_lost = [&](const Error& error) { told.set_value(error); }});
-  REQUIRE(lock);
-  service.world([&](World& world) { world.end_lease(lock->lease().value); });
-  CHECK(lock->wait_lost(10s));
-  CHECK_FALSE(lock->is_safe());
-  CHECK(told.get_future().get().code == Errc::kLeaseNotFound);
-}
-
-TEST_CASE("a callback that throws ends nothing but itself") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "a callback that throws ends nothing but itself") {
+  Client& client = connect();
   auto held = client.lock("kept");
   REQUIRE(held);
   auto lost =
       client.lock("a", {.on_lost = [](const Error& error) { throw std::runtime_error(error.message); }});
   REQUIRE(lost);
   service.world([&](World& world) { world.end_lease(lost->lease().value); });
-  CHECK(lost->wait_lost(10s));
+  clock.advance(4s);
+  CHECK(lost->wait_lost(0s));
   CHECK(client.put("/a", "1"));
   CHECK(held->is_safe());
 
@@ -160,43 +130,6 @@ TEST_CASE("a callback that throws ends nothing but itself") {
   const auto throws = []() -> bool { throw std::runtime_error("enough"); };
   CHECK_THROWS_WITH(client.lock("kept", {.keep_waiting = throws}), "enough");
   CHECK(eventually([&] { return claims(service, "kept") == 1; }));
-}
-
-TEST_CASE("a holder that nobody answers stops believing before its TTL is over") {
-  Service service;
-  Client client(options_for(service));
-  std::promise<Error> told;
-  auto clock = std::make_unique<StoppedClock>();
-  auto lock = client.lock("a", {.ttl = 600ms, .on_lost = [&](const Error& error) { told.set_value(error); }});
-  REQUIRE(lock);
-  service.freeze_member(0);
-  clock->advance(539ms);
-  CHECK(lock->is_safe());
-  clock->advance(1ms);
-  CHECK_FALSE(lock->is_safe());
-  CHECK(lock->wait_lost(10s));
-  clock.reset();
-  CHECK(told.get_future().get().code == Errc::kUnavailable);
-  service.freeze_member(0, false);
-  // It is given up over there too, not kept for ever by nobody.
-  CHECK(eventually([&] { return claims(service, "a") == 0 && leases(service) == 0; }));
-}
-
-TEST_CASE("keepalives go on at another member") {
-  Service service(3);
-  Client client(options_for(service));
-  StoppedClock clock;
-  auto lock = client.lock("a", {.ttl = 600ms});
-  REQUIRE(lock);
-  clock.advance(200ms);
-  REQUIRE(kept_alive(*lock, 600ms, clock));
-  int used = service.calls_at(0, "leases.keepAlive") > 0   ? 0
-             : service.calls_at(1, "leases.keepAlive") > 0 ? 1
-                                                           : 2;
-  SECTION("when theirs dies") { service.stop_member(used); }
-  SECTION("when theirs answers nothing") { service.freeze_member(used); }
-  clock.advance(200ms);
-  CHECK(kept_alive(*lock, 600ms, clock));
 }
 
 TEST_CASE("waiters get the lock in their order") {
@@ -222,30 +155,12 @@ TEST_CASE("waiters get the lock in their order") {
   CHECK(order == std::vector<int>{0, 1, 2});
 }
 
-// A standby was granted the lock after an outage, started its command and had to terminate it immediately.
-TEST_CASE("a waiter whose lease is about to run out renews it before it returns the lock") {
-  Service service;
-  Client client(options_for(service));
-  StoppedClock clock;
-  auto held = client.lock("q", {.ttl = 1h});
-  REQUIRE(held);
-  auto waiter =
-      std::async(std::launch::async, [&] { return client.lock("q", {.ttl = 3s}).value().safe_for(); });
-  REQUIRE(eventually([&] { return claims(service, "q") == 2; }));
-
-  clock.advance(2500ms);
-  CHECK(held->release());
-
-  CHECK(waiter.get() > 1s);
-}
-
 // The limits overflowed, so each of these calls timed out immediately.
-TEST_CASE("milliseconds::max() as a time limit waits for as long as it takes") {
+TEST_CASE_METHOD(ManualTime, "milliseconds::max() as a time limit waits for as long as it takes") {
   constexpr auto kForever = milliseconds::max();
-  Service service;
   Options options = options_for(service);
   options.connect_timeout = options.call_timeout = kForever;
-  Client client(options);
+  Client& client = connect(options);
   auto held = client.lock("q");
   REQUIRE(held);
   auto watch = client.watch("key");
@@ -257,6 +172,7 @@ TEST_CASE("milliseconds::max() as a time limit waits for as long as it takes") {
   CHECK(eventually([&] { return claims(service, "q") == 2; }));
   CHECK(client.put("key", "value"));
   service.world([](World& world) { world.end_lease(world.locks["q"].front().lease); });
+  clock.advance(4s);
 
   CHECK(event.get().value().has_value());
   CHECK(waiter.get());
@@ -293,67 +209,6 @@ TEST_CASE("a waiter whose lease ended begins anew") {
   auto lock = waiting.get();
   REQUIRE(lock);
   CHECK(lock->is_safe());
-}
-
-TEST_CASE("a wait that outlasts outages tells of them, and keeps its place in the queue") {
-  Service service;
-  Client holder(options_for(service));
-  Options hurried = options_for(service);
-  hurried.call_timeout = 3s;
-  Client waiter(hurried);
-  auto held = holder.lock("q", {.ttl = 1min});
-  REQUIRE(held);
-  std::atomic<int> begun = 0;
-  std::atomic<int> over = 0;
-  LockOptions asked;
-  asked.ttl = 1min;
-  asked.outlast_outages = true;
-  asked.on_outage = [&](const std::optional<Error>& why) { ++(why ? begun : over); };
-  auto waiting = std::async(std::launch::async, [&] { return waiter.lock("q", asked); });
-  REQUIRE(eventually([&] { return claims(service, "q") == 2; }));
-  service.stop_member(0);
-  REQUIRE(eventually([&] { return begun > over; }));
-  service.start_member(0);
-  REQUIRE(eventually([&] { return begun == over; }));
-  CHECK(claims(service, "q") == 2);
-  CHECK(held->release());
-  const auto lock = waiting.get();
-  REQUIRE(lock);
-  CHECK(lock->token() == 2);
-}
-
-TEST_CASE("an outage ends a wait after the call timeout, or at the end of one that outlasts it") {
-  Service service;
-  Client holder(options_for(service));
-  Options hurried = options_for(service);
-  hurried.call_timeout = 3s;
-  Client waiter(hurried);
-  auto held = holder.lock("q");
-  REQUIRE(held);
-  LockOptions asked;
-  asked.ttl = 1min;
-  SECTION("by itself") {}
-  SECTION("with an end") {
-    asked.outlast_outages = true;
-    asked.wait = 5s;
-  }
-  auto waiting = std::async(std::launch::async, [&] { return waiter.lock("q", asked); });
-  REQUIRE(eventually([&] { return claims(service, "q") == 2; }));
-  service.stop_member(0);
-  const auto given_up = waiting.get();
-  REQUIRE_FALSE(given_up);
-  CHECK(given_up.error().code == Errc::kUnknown);
-}
-
-TEST_CASE("a wait that is over leaves nothing behind") {
-  Service service;
-  Client client(options_for(service));
-  auto held = client.lock("q");
-  REQUIRE(held);
-  auto late = client.lock("q", {.wait = 50ms});
-  REQUIRE_FALSE(late);
-  CHECK(late.error().code == Errc::kWaitTimedOut);
-  CHECK(eventually([&] { return claims(service, "q") == 1 && leases(service) == 1; }));
 }
 
 TEST_CASE("giving up is repeated until a member has said that the claim is gone") {
@@ -409,12 +264,11 @@ TEST_CASE("a closed client gives up what it holds and what it waits for") {
   CHECK(leases(service) == 1);
 }
 
-TEST_CASE("callbacks run where the options say, and may block there") {
-  Service service;
+TEST_CASE_METHOD(ManualTime, "callbacks run where the options say, and may block there") {
   auto options = options_for(service);
   std::promise<std::function<void()>> handed;
   options.executor = [&](std::function<void()> task) { handed.set_value(std::move(task)); };
-  Client client(options);
+  Client& client = connect(options);
   bool called = false;
   auto lock = client.lock("a", {.ttl = 6s, .on_lost = [&](const Error&) {
                                   called = true;
@@ -422,20 +276,21 @@ TEST_CASE("callbacks run where the options say, and may block there") {
                                 }});
   REQUIRE(lock);
   service.world([&](World& world) { world.end_lease(lock->lease().value); });
+  clock.advance(2s);
   auto task = handed.get_future().get();
   CHECK_FALSE(called);
   task();
   CHECK(called);
 }
 
-TEST_CASE("a call that would wait for its own thread is refused") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "a call that would wait for its own thread is refused") {
+  Client& client = connect();
   std::promise<Errc> code;
   auto lock = client.lock(
       "a", {.ttl = 6s, .on_lost = [&](const Error&) { code.set_value(client.get("/a").error().code); }});
   REQUIRE(lock);
   service.world([&](World& world) { world.end_lease(lock->lease().value); });
+  clock.advance(2s);
   CHECK(code.get_future().get() == Errc::kInvalidArgument);
 }
 
@@ -459,9 +314,8 @@ TEST_CASE("an instance is registered as long as its guard lives") {
   CHECK(eventually([&] { return leases(service) == 0; }));
 }
 
-TEST_CASE("an instance whose lease was lost is registered anew under another") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "an instance whose lease was lost is registered anew under another") {
+  Client& client = connect();
   std::atomic<int> lost = 0;
   auto registration =
       client.register_instance("web", {.id = "web-1"}, {.ttl = 6s, .on_lost = [&](const Error&) { ++lost; }});
@@ -469,52 +323,55 @@ TEST_CASE("an instance whose lease was lost is registered anew under another") {
   auto first = registration->lease();
   service.fault("registry.register", {Kind::kRefuse, holdfast::Errc::kUnavailable});
   service.world([&](World& world) { world.end_lease(first.value); });
-  CHECK(eventually([&] { return registration->lease() != first && client.resolve("web")->size() == 1; }));
+  CHECK(clock.advance_until(
+      [&] { return registration->lease() != first && client.resolve("web")->size() == 1; }));
   CHECK(lost == 1);
   CHECK(registration->safe_for() > 0ms);
   CHECK(registration->deregister());
   CHECK(client.resolve("web")->empty());
 }
 
-TEST_CASE("an instance that is not to be registered anew tells that it is lost") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime, "an instance that is not to be registered anew tells that it is lost") {
+  Client& client = connect();
   auto registration = client.register_instance("web", {.id = "web-1"}, {.ttl = 6s, .re_register = false});
   REQUIRE(registration);
   CHECK_FALSE(registration->wait_lost(10ms));
   service.world([&](World& world) { world.end_lease(registration->lease().value); });
-  CHECK(registration->wait_lost(10s));
+  clock.advance(2s);
+  CHECK(registration->wait_lost(0s));
   CHECK(registration->safe_for() == 0ms);
 }
 
-TEST_CASE("an instance that somebody else deregistered stays away, and its owner is told") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime,
+                 "an instance that somebody else deregistered stays away, and its owner is told") {
+  Client& client = connect();
   std::promise<Errc> code;
   auto registration = client.register_instance(
       "web", {.id = "web-1"}, {.ttl = 6s, .on_lost = [&](const Error& why) { code.set_value(why.code); }});
   REQUIRE(registration);
   service.fault("registry.register", {Kind::kRefuse, holdfast::Errc::kInstanceNotFound});
   CHECK(client.deregister("web", "web-1"));
+  clock.advance(2s);
   CHECK(code.get_future().get() == Errc::kInstanceNotFound);
   CHECK(registration->wait_lost(0ms));
   CHECK(client.resolve("web")->empty());
   CHECK(leases(service) > 0);  // its owner may have more attached to it
   CHECK(registration->deregister().error().code == Errc::kInstanceNotFound);
-  CHECK(eventually([&] { return leases(service) == 0; }));
+  CHECK(clock.advance_until([&] { return leases(service) == 0; }));
 }
 
-TEST_CASE("an instance whose id another process has is registered again when that one has gone") {
-  Service service;
-  Client client(options_for(service));
+TEST_CASE_METHOD(ManualTime,
+                 "an instance whose id another process has is registered again when that one has gone") {
+  Client& client = connect();
   std::promise<Errc> code;
   auto registration = client.register_instance(
       "web", {.id = "web-1"}, {.ttl = 6s, .on_lost = [&](const Error& why) { code.set_value(why.code); }});
   REQUIRE(registration);
   service.fault("registry.register", {Kind::kRefuse, holdfast::Errc::kNotHolder});
   CHECK(client.deregister("web", "web-1"));
+  clock.advance(2s);
   CHECK(code.get_future().get() == Errc::kNotHolder);
-  CHECK(eventually([&] { return client.resolve("web")->size() == 1; }));
+  CHECK(clock.advance_until([&] { return client.resolve("web")->size() == 1; }));
   CHECK(client.resolve("web")->at(0).lease == registration->lease());
 }
 

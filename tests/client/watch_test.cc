@@ -1,10 +1,11 @@
 #include <future>
 
 #include "tests/catch.h"
-#include "tests/client/options.h"
+#include "tests/client/manual_time.h"
 
 using namespace holdfast::client;
 using holdfast::fake::eventually;
+using holdfast::fake::ManualTime;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
 using holdfast::fake::World;
@@ -150,13 +151,12 @@ TEST_CASE("keepalives that begin when the first members are gone go to the other
   CHECK(eventually([&] { return service.calls_at(1, "leases.keepAlive") > 0; }));
 }
 
-TEST_CASE("an address that was a member's is left alone when it belongs to another cluster") {
-  Service service;
+TEST_CASE_METHOD(ManualTime,
+                 "an address that was a member's is left alone when it belongs to another cluster") {
   Service other;
   other.world([](World& world) { world.cluster = 78; });
   service.name_endpoints({service.endpoints()[0], other.endpoints()[0]});
-  auto options = options_for(service);
-  Client client(options);
+  Client& client = connect();
   REQUIRE(client.put("/k", "1"));
   // It was told the members, and asks for what comes next.
   REQUIRE(eventually([&] { return service.calls("cluster.endpoints") > 1; }));

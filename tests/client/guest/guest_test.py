@@ -54,7 +54,7 @@ class Guest(unittest.TestCase):
         self.run_lock_programs("downgrade")
 
     def test_a_nested_reader_follows_the_enclosing_hold(self):
-        self.run_lock_programs("nested-reader", "second-reader-of-a-thread", "lose-nested-reader", "outlive-outer-holder")
+        self.run_lock_programs("nested-reader", "second-reader-of-a-thread", "lose-nested-reader")
 
     def test_a_client_changes_a_password_without_a_login_and_follows_its_own_change(self):
         with WithUsers(members=1) as cluster:

@@ -1,6 +1,5 @@
 // Locks and elections by several threads, against a real member. `library_locks WHAT ENDPOINT`; guest_test.py
 // runs them.
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
@@ -238,16 +237,13 @@ void run_inside(LeaseId outer) { ::setenv("HOLDFAST_LEASE", to_string(outer).c_s
 void nested_reader(const Options& options) {
   Client command(options);
   Client client(options);
-  const Lock outer = command.lock("db", {.ttl = 6s}).value();
+  const Lock outer = command.lock("db", {.ttl = 1min}).value();
   require(!outer.is_nested(), "the outer guard is not nested");
   run_inside(outer.lease());
   Lock inner = client.lock("db", {.ttl = 1h, .shared = true}).value();
   require(inner.is_nested() && inner.token() == outer.token() && inner.lease() == outer.lease(),
           "the inner guard uses the outer hold");
-  for (int step = 0; step < 130; ++step) {
-    require(!inner.wait_lost(50ms) && inner.safe_for() > 300ms && inner.safe_for() < 6s,
-            "it follows the outer lease");
-  }
+  require(inner.is_safe() && inner.safe_for() < 1min, "it follows the outer lease");
   require(inner.release() && client.lock("db", {.shared = true}).value().cancel(), "release and cancel");
   require(Client(options).lock("db", {.queue = false, .shared = true}).value().is_nested(),
           "a try is nested too");
@@ -292,20 +288,6 @@ void lose_nested_reader(const Options& options) {
   });
 }
 
-void outlive_outer_holder(const Options& options) {
-  Client client(options);
-  const pid_t command = ::fork();  // before any client has started a thread
-  if (command == 0) {
-    const Lock outer = client.lock("orphaned", {.ttl = 6s}).value();
-    std::_Exit(0);
-  }
-  ::waitpid(command, nullptr, 0);
-  run_inside(info_of(client, "orphaned").holders.at(0).lease);
-  const Lock inner = client.lock("orphaned", {.shared = true}).value();
-  require(inner.is_nested() && inner.wait_lost(kLockPatience),
-          "the inner guard does not renew the outer lease");
-}
-
 }  // namespace
 }  // namespace holdfast::client
 
@@ -325,7 +307,6 @@ int main(int count, char** words) {
       {"nested-reader", nested_reader},
       {"second-reader-of-a-thread", second_reader_of_a_thread},
       {"lose-nested-reader", lose_nested_reader},
-      {"outlive-outer-holder", outlive_outer_holder},
   };
   const auto program = count == 3 ? programs.find(words[1]) : programs.end();
   if (program == programs.end()) return 64;

@@ -1,6 +1,7 @@
 // Programs that do with the library what ends, copies or starves a process. `library_guest WHAT ENDPOINT`;
 // guest_test.py runs them.
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include "holdfast/callback_client.h"
 #include "holdfast/client.h"
 
 using namespace holdfast::client;
@@ -133,7 +135,9 @@ int fork_before_first_call(const Options& options) {
 }
 
 int use_missing_value(const Options& options) {
-  return static_cast<int>(Client(options).get("app/release")->entries.size());
+  Options hasty = options;
+  hasty.call_timeout = 200ms;
+  return static_cast<int>(Client(hasty).get("app/release")->entries.size());
 }
 
 int run_out_of_descriptors(const Options& options) {
@@ -163,9 +167,11 @@ int run_out_of_descriptors(const Options& options) {
 int connect_in_vain(const Options& plain) {
   Options options = plain;
   options.tls.auto_tls = true;  // whoever listens there answers no handshake
-  auto found = std::async(std::launch::async, [&options] { return Client(options).get("key"); });
+  Client client(options);
+  CallbackClient(client).get("key", {}, [](const auto&) {});
   int sockets = 0;
-  while (found.wait_for(10ms) != std::future_status::ready) {
+  for (int scan = 0; scan < 1500 && sockets == 0; ++scan) {
+    ::poll(nullptr, 0, 10);
     for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
       std::error_code gone;
       const std::string target = std::filesystem::read_symlink(entry, gone);
