@@ -163,6 +163,8 @@ class Gates : private OtherMembers {
 
   int renewals_passed_on = 0;
   int registrations_passed_on = 0;
+  std::optional<ForwardResult::Fate> forwarding_fails;  ///< if set, no forwarded call reaches the leader
+  std::optional<Duration> last_forwarding_limit;
 
  private:
   struct Passed final : Waiting {
@@ -195,11 +197,18 @@ class Gates : private OtherMembers {
     }
   }
   std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
-                                std::optional<Duration>, Callback<void(ForwardResult)> done) override {
+                                std::optional<Duration> limit, Callback<void(ForwardResult)> done) override {
     if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
     if (std::holds_alternative<state::RegisterInstance>(request)) ++registrations_passed_on;
     GatedMember& member = members_.at(to.id.value() - 1);
     auto passed = std::make_unique<Passed>(member.context);
+    last_forwarding_limit = limit;
+    if (forwarding_fails) {
+      member.loop.post(passed->lifetime.guard([fate = *forwarding_fails, done = std::move(done)]() mutable {
+        done({fate, fail(Errc::kUnavailable, "the connection is down")});
+      }));
+      return passed;
+    }
     CallOptions there = options;
     if (options.caller) there.caller = std::make_shared<const Caller>(*options.caller);
     auto respond = [&member, &lifetime = passed->lifetime, there,
