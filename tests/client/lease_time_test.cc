@@ -104,7 +104,9 @@ TEST_CASE_METHOD(LeaseTime, "a lapsed lock is given back when the cluster respon
 TEST_CASE_METHOD(LeaseTime, "a slow renewal counts from its request") {
   const Lock lock = hold();
   service.freeze_member(0);
-  clock.advance(interval + ttl / 10);
+  // After a sixth of the TTL the client repeats the renewal. Only the first request gets a response.
+  for (int i = 0; i < 20; ++i) service.fault("leases.keepAlive", {Kind::kHang});
+  clock.advance(interval + ttl / GENERATE(10, 2));
   service.freeze_member(0, false);
   clock.settle();
   service.freeze_member(0);

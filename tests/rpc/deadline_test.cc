@@ -12,6 +12,8 @@ namespace holdfast::rpc {
 namespace {
 
 constexpr Duration kTick{1};
+/// The node expires its reads and writes this long after the earliest deadline, so that it can batch them.
+constexpr Duration kSlack = milliseconds(10);
 
 /// Starts immediately, and records its outcome and its duration.
 class TimedCall final : public Call {
@@ -48,7 +50,7 @@ config::Put a_put() {
 
 }  // namespace
 
-TEST_CASE("a call without a quorum ends exactly at its deadline") {
+TEST_CASE("a call without a quorum ends 10 ms after its deadline") {
   Gates cluster;
   const Duration timeout = GENERATE(milliseconds(1), milliseconds(100), kDefaultCallTimeout);
   cluster.leader().is_cut_off = true;
@@ -59,17 +61,17 @@ TEST_CASE("a call without a quorum ends exactly at its deadline") {
   CHECK(read.outcome == "unavailable");
   CHECK(write.outcome == "unknown");
   CHECK(forwarded.outcome == "unknown");
-  for (const TimedCall* call : {&read, &write, &forwarded}) CHECK(call->took == timeout);
+  for (const TimedCall* call : {&read, &write, &forwarded}) CHECK(call->took == timeout + kSlack);
 }
 
-TEST_CASE("a quorum counts until the last instant before the deadline") {
+TEST_CASE("a quorum counts until the last instant before the call expires") {
   Gates cluster;
   const Duration timeout = GENERATE(milliseconds(1), kDefaultCallTimeout);
   const bool is_in_time = GENERATE(true, false);
   cluster.leader().is_cut_off = true;
   const TimedCall read(cluster.leader(), kGet, within(timeout));
   const TimedCall write(cluster.leader(), a_put(), within(timeout));
-  cluster.pass(is_in_time ? timeout - kTick : timeout);
+  cluster.pass(timeout + kSlack - (is_in_time ? kTick : Duration(0)));
   cluster.leader().is_cut_off = false;
   cluster.pass(seconds(1));
   CHECK(read.outcome == (is_in_time ? "ok" : "unavailable"));
@@ -109,7 +111,7 @@ TEST_CASE("a forwarded retry gets only the remaining time") {
   cluster.forwarding_fails.reset();
   cluster.leader().is_cut_off = true;
   cluster.pass(seconds(1));
-  CHECK(write.took == milliseconds(100));
+  CHECK(write.took == milliseconds(100) + kSlack);
   CHECK(write.outcome == "unknown");
   // The follower allows 50 ms for the network.
   CHECK(cluster.last_forwarding_limit == milliseconds(100 - 14 + 50));
@@ -137,9 +139,9 @@ TEST_CASE("a lagging follower forwards a read after 250 ms, unless the deadline 
   const TimedCall patient(cluster.follower(), kGet, within(seconds(1)));
   const TimedCall hurried(cluster.follower(), kGet, within(milliseconds(100)));
   cluster.pass(seconds(2));
-  CHECK(patient.took == milliseconds(250));
+  CHECK(patient.took == milliseconds(250) + kSlack + milliseconds(2));  // and the first backoff
   CHECK(patient.outcome == "ok");
-  CHECK(hurried.took == milliseconds(100));
+  CHECK(hurried.took == milliseconds(100) + kSlack);
   CHECK(hurried.outcome == "unavailable");
 }
 
@@ -153,7 +155,7 @@ TEST_CASE("a blocking read waits exactly for its limit, and its last read gets a
   const bool has_quorum = GENERATE(true, false);
   cluster.leader().is_cut_off = !has_quorum;
   cluster.pass(seconds(2));
-  CHECK(read.took == milliseconds(has_quorum ? 700 : 800));
+  CHECK(read.took == milliseconds(700) + (has_quorum ? Duration(0) : options.timeout + kSlack));
   CHECK(read.outcome == (has_quorum ? "ok" : "unavailable"));
 }
 
