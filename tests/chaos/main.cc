@@ -8,7 +8,6 @@
 #include <iostream>
 #include <sstream>
 
-#include "tests/chaos/failover.h"
 #include "tests/chaos/run.h"
 #include "tests/chaos/small_disk.h"
 
@@ -29,7 +28,6 @@ struct CommandLine {
   std::string endpoints;
   std::string tls;
   LockWork lock_work;
-  std::size_t failover = 0;
   std::size_t runs = 1;
   unsigned election_timeout_ms = 500;
   unsigned disk_mib = 128;  // a server calls a disk low long before it is full
@@ -199,24 +197,6 @@ int run_all(CommandLine& line) {
   return worst;
 }
 
-int failover(const CommandLine& line) {
-  Scratch scratch(line.directory);
-  Stop stop;
-  const Signals signals(stop);
-  const auto times =
-      measure_failover({.program = line.server, .directory = scratch.path(), .tls = line.tls == "yes"},
-                       line.failover, stop, [&](const std::string& what) {
-                         if (!line.quiet) std::cerr << what << std::endl;
-                       });
-  if (!times) {
-    scratch.keep();
-    std::cout << "holdfast-chaos: " << times.error().message << "\nkept: " << scratch.path() << std::endl;
-    return kBad;
-  }
-  std::cout << "failover " << failover_summary(*times) << std::endl;
-  return times->size() == line.failover ? kGood : kBad;
-}
-
 std::string beside_this(const std::string& program) {
   return std::filesystem::read_symlink("/proc/self/exe").parent_path() / program;
 }
@@ -241,7 +221,6 @@ void declare(CLI::App& app, CommandLine& line) {
                "Let readers of single members take what that member knows: the verdict must be bad");
   app.add_option("--server", line.server, "The holdfastd to break; otherwise the one beside this program");
   app.add_option("--check", line.check, "Judge a history again: a file, or the directory of a run");
-  app.add_option("--failover", line.failover, "Kill the leader N times and measure how long writes are out");
   app.add_flag_callback(
       "--list-faults",
       [] {
@@ -286,5 +265,5 @@ int main(int argc, char** argv) {
     }
     line.run.faults.push_back(kind);
   }
-  return line.failover > 0 ? failover(line) : run_all(line);
+  return run_all(line);
 }
