@@ -156,7 +156,8 @@ void GrpcCall::send(const google::protobuf::Message& message) {
   begin_message(bytes);
   const std::size_t begin = outgoing_.size();
   outgoing_.resize(begin + bytes);
-  message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(outgoing_.data() + begin));
+  static_cast<void>(
+      message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(outgoing_.data() + begin)));
   service_.queued(static_cast<std::ptrdiff_t>(bytes));
   if (method_.streams_answers) answer();
 }
@@ -199,7 +200,7 @@ std::ptrdiff_t GrpcCall::update_overhead() {
 void GrpcCall::add_to_backlog(const google::protobuf::Message& message, std::size_t events_bytes) {
   std::string text;
   append_prefix(text, message.ByteSizeLong() + events_bytes);
-  message.AppendToString(&text);
+  static_cast<void>(message.AppendToString(&text));  // fails only above 2 GiB
   backlog_->add(text);
   const std::size_t bytes = text.size() + events_bytes;
   backlog_bytes_ += bytes;

@@ -13,6 +13,10 @@
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/forwarded_for.h"
 
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+#include <absl/log/globals.h>
+#endif
+
 namespace holdfast::rpc::etcd {
 namespace {
 
@@ -21,6 +25,15 @@ constexpr std::size_t kMaxKeptMessage = 64 * 1024;
 constexpr std::ptrdiff_t kMaxQueuedOfAll = 32 << 20;
 // Of an error's text, encoded: clients take few KiB of headers.
 constexpr std::size_t kMaxTextBytes = 4 * 1024;
+
+/// A client is told that its request cannot be parsed. Protobuf would also write that to the member's stderr.
+void silence_protobuf() {
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+#else
+  static const google::protobuf::LogSilencer silencer;
+#endif
+}
 
 /// A request that was answered before it was whole.
 class Answered final : public net::Http2Exchange {
@@ -61,6 +74,7 @@ std::shared_ptr<const Caller> GrpcService::caller_of(const net::HttpHead& head) 
 }
 
 std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, const net::HttpHead& head) {
+  silence_protobuf();
   if (!head.find("content-type").starts_with("application/grpc")) {
     if (other_) return other_->open(stream, head);
     const std::array<net::HttpField, 1> refused{{{":status", "415"}}};

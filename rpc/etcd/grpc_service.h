@@ -1,7 +1,5 @@
 #pragma once
 
-#include <google/protobuf/stubs/logging.h>
-
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -56,9 +54,6 @@ class GrpcService final : public net::Http2Service {
   net::BufferCharge queued_charge_;
   std::set<GrpcCall*> waiting_;
   bool is_waking_ = false;
-  // A client is told that its request cannot be read; protobuf would write it to this process's stderr as
-  // well.
-  const google::protobuf::LogSilencer silencer_;
   // Memory for requests, which they have one after the other.
   std::unordered_map<const Method*, std::unique_ptr<google::protobuf::Message>> read_into_;
   node::Lifetime lifetime_;

@@ -163,7 +163,7 @@ bool Reader::read_enum(const json& value, const FieldDescriptor& field, Message&
   if (!number) {
     std::string names;
     for (int i = 0; i < field.enum_type()->value_count(); ++i) {
-      names += (i == 0 ? "" : ", ") + field.enum_type()->value(i)->name();
+      names.append(i == 0 ? "" : ", ").append(field.enum_type()->value(i)->name());
     }
     return refuse("must be one of " + names);
   }
