@@ -10,7 +10,8 @@
 #include "cli/render/source.h"
 #include "holdfast/types.h"
 
-/// The data that a source needs from the cluster, and the fields that it provides: docs/guides/templates.md.
+/// The data that a source needs from the cluster, and the fields that it provides:
+/// docs/reference/templates.md.
 namespace holdfast::cli {
 
 /// One thing to read from the cluster and to watch.
