@@ -21,15 +21,25 @@ endif()
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
-option(HOLDFAST_TESTS "Build the tests" ON)
+option(HOLDFAST_SERVER "Build the server. Without it, only the command and the C++ library are built." ON)
+option(HOLDFAST_TESTS "Build the tests, which need the server" ON)
 option(HOLDFAST_MIMALLOC "Programs allocate with mimalloc; not under sanitizers, which bring their own allocator" ON)
 option(HOLDFAST_CONSOLE "Build the web console, which needs npm, and embed it in holdfastd" ON)
 option(HOLDFAST_FUZZ "Build the fuzzers: clang, preset fuzz" OFF)
 
 option(CMAKE_UNITY_BUILD "Compile the sources of a module as one unit, which takes much less CPU time" ON)
+set(HOLDFAST_BUILD_MIB "" CACHE STRING "The memory that the build may use. By default, that of the cgroup or the machine.")
 
 include(cmake/Dependencies.cmake)
+include(cmake/Compiler.cmake)
 include(cmake/Module.cmake)
+
+if(NOT HOLDFAST_SERVER)
+  foreach(folder base schema storage tls net client cli)
+    add_subdirectory(${folder})
+  endforeach()
+  return()
+endif()
 
 # In the order of who may include whom: a folder sees only those above it.
 add_subdirectory(base)

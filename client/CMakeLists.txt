@@ -1,5 +1,5 @@
 # "holdfast/client.h" is what users include; everything else here is the library's own.
-holdfast_module(client LARGE PRECOMPILED network LINK holdfast_base holdfast_schema holdfast_net)
+holdfast_module(client PRECOMPILED network LINK holdfast_base holdfast_schema holdfast_net)
 # tests/client has a clock of its own in its place.
 set_source_files_properties(boot_clock.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(holdfast_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)

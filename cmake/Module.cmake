@@ -15,28 +15,35 @@ endfunction()
 # A unity build compiles each target as one unit, so that each template is instantiated and optimized once.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
-# holdfast_large_unit(TARGET): GCC needs up to 5 GB of memory for this unit. With less memory per job, it compiles one
-# unit per folder, which takes more CPU time.
-function(holdfast_large_unit target)
-  if(NOT PROJECT_IS_TOP_LEVEL OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR HOLDFAST_MIB_PER_JOB GREATER 3072)
+# holdfast_split_unit(TARGET): if a job has little memory, compiles units of a bounded size, which takes more CPU time.
+function(holdfast_split_unit target)
+  if(NOT HOLDFAST_SAVES_MEMORY)
     return()
   endif()
+  set(most_bytes 200000)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
+  set(unit 0)
+  set(total 0)
   foreach(source ${sources})
     get_filename_component(path ${source} ABSOLUTE)
-    file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${path}/..)
-    string(REPLACE / _ folder ${folder})
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})
+    file(SIZE ${path} bytes)
+    math(EXPR total "${total} + ${bytes}")
+    if(total GREATER most_bytes)
+      math(EXPR unit "${unit} + 1")
+      set(total ${bytes})
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
   endforeach()
 endfunction()
 
-# holdfast_module(NAME [LARGE] [PRECOMPILED header] [EXCLUDE file...] [LINK library...])
+# holdfast_module(NAME [PRECOMPILED header] [EXCLUDE file...] [LINK library...])
 # A folder is a module: its sources go into the static library holdfast_NAME.
 # Included as "NAME/header.h" from the top of the tree. LINK is public.
-# PRECOMPILED names a header of cmake/precompiled, "standard" by default. LARGE: see holdfast_large_unit().
+# PRECOMPILED names a header of cmake/precompiled, "standard" by default, or is "none". GCC ignores -Og with a header
+# that was precompiled with -O2.
 function(holdfast_module name)
-  cmake_parse_arguments(ARG "LARGE" "PRECOMPILED" "EXCLUDE;LINK" PRECOMPILED standard ${ARGN})
+  cmake_parse_arguments(ARG "" "PRECOMPILED" "EXCLUDE;LINK" PRECOMPILED standard ${ARGN})
   holdfast_sources(sources)
   foreach(excluded ${ARG_EXCLUDE})
     list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${excluded})
@@ -44,10 +51,10 @@ function(holdfast_module name)
   add_library(holdfast_${name} STATIC ${sources})
   target_include_directories(holdfast_${name} PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(holdfast_${name} PRIVATE holdfast_warnings PUBLIC ${ARG_LINK})
-  holdfast_use_precompiled(holdfast_${name} ${ARG_PRECOMPILED})
-  if(ARG_LARGE)
-    holdfast_large_unit(holdfast_${name})
+  if(NOT ARG_PRECOMPILED STREQUAL none)
+    holdfast_use_precompiled(holdfast_${name} ${ARG_PRECOMPILED})
   endif()
+  holdfast_split_unit(holdfast_${name})
 endfunction()
 
 # Not -Wnon-virtual-dtor: KJ's and Cap'n Proto's interfaces, servers among them, have no virtual destructor, and

@@ -1,1 +1,1 @@
-holdfast_module(rpc LARGE PRECOMPILED calls LINK holdfast_base holdfast_schema holdfast_net holdfast_node holdfast_state)
+holdfast_module(rpc PRECOMPILED calls LINK holdfast_base holdfast_schema holdfast_net holdfast_node holdfast_state)

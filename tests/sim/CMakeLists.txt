@@ -15,7 +15,7 @@ list(REMOVE_ITEM simulated ${CMAKE_SOURCE_DIR}/base/check.cc)
 set(faulty_disk fault_vfs.cc faulty_disk.cc faulty_files.cc)
 list(TRANSFORM faulty_disk PREPEND ${CMAKE_SOURCE_DIR}/tests/storage/)
 add_library(holdfast_simulated STATIC ${simulated} ${faulty_disk} broken_invariant.cc)
-holdfast_large_unit(holdfast_simulated)
+holdfast_split_unit(holdfast_simulated)
 holdfast_use_precompiled(holdfast_simulated standard)
 target_compile_definitions(holdfast_simulated PUBLIC HOLDFAST_SIMULATION PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 # Compiling the simulator takes several times as long as running its tests.

@@ -1,0 +1,60 @@
+"""cmake/BuildResources.cmake, with the cgroup files of several kinds of host."""
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "cmake/BuildResources.cmake"
+MIB = 1 << 20
+CORES = len(os.sched_getaffinity(0))
+
+
+class BuildResources(unittest.TestCase):
+    def run_script(self, cgroups, files, *options, **variables):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, text in ({f"sys/fs/cgroup/{name}": text for name, text in files.items()} | {"proc/self/cgroup": cgroups}).items():
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(f"{text}\n")
+        return subprocess.run(["cmake", f"-DHOLDFAST_SYSTEM_ROOT={root}", *options, "-P", SCRIPT],
+                              env={"PATH": os.environ["PATH"]} | variables, capture_output=True, text=True, timeout=60)
+
+    def choice(self, *arguments, **variables):
+        """Returns the number of jobs, and the MiB of each."""
+        done = self.run_script(*arguments, **variables)
+        self.assertEqual(done.returncode, 0, done)
+        return tuple(map(int, re.search(r"jobs=(\d+) mib_per_job=(\d+)", done.stdout).groups()))
+
+    def test_a_container_sees_its_limit_at_the_mount_point(self):
+        self.assertEqual(self.choice("0::/", {"memory.max": 1950 * MIB, "cpu.max": "max 100000"}), (1, 1950))
+        self.assertEqual(self.choice("4:memory:/docker/abc\n0::/", {"memory/memory.limit_in_bytes": 1950 * MIB}), (1, 1950))
+
+    def test_the_smallest_limit_of_the_ancestors_applies(self):
+        files = {"a/memory.max": 1960 * MIB, "a/b/memory.max": "max", "a/b/memory.high": 3000 * MIB, "other/memory.max": MIB}
+        self.assertEqual(self.choice("0::/a/b", files), (1, 1960))
+        self.assertEqual(self.choice("0::/a/b", files | {"a/b/memory.high": 1920 * MIB}), (1, 1920))
+        hidden = {"memory/memory.limit_in_bytes": 9223372036854771712, "memory/memory.stat": f"cache 0\nhierarchical_memory_limit {1930 * MIB}"}
+        self.assertEqual(self.choice("4:memory:/a", hidden), (1, 1930))
+
+    def test_the_cores_and_the_cpu_quota_limit_the_jobs(self):
+        plenty = "-DHOLDFAST_BUILD_MIB=9000000"
+        self.assertEqual(self.choice("0::/", {"cpu.max": "max 100000"}, plenty)[0], CORES)
+        self.assertEqual(self.choice("0::/", {"cpu.max": "50000 100000"}, plenty), (1, 9000000))
+        self.assertEqual(self.choice("0::/", {"cpu.max": "150000 100000"}, plenty)[0], min(2, CORES))
+        first_version = {"cpu/cpu.cfs_quota_us": -1, "cpu/cpu.cfs_period_us": 100000, "cpu/a/cpu.cfs_period_us": 100000}
+        self.assertEqual(self.choice("2:cpu,cpuacct:/a", first_version | {"cpu/a/cpu.cfs_quota_us": -1}, plenty)[0], CORES)
+        self.assertEqual(self.choice("2:cpu,cpuacct:/a", first_version | {"cpu/a/cpu.cfs_quota_us": 100000}, plenty)[0], 1)
+
+    def test_the_user_may_choose_the_jobs(self):
+        self.assertEqual(self.choice("0::/", {}, "-DHOLDFAST_BUILD_MIB=9000", CMAKE_BUILD_PARALLEL_LEVEL="3"), (3, 3000))
+
+    def test_too_little_memory_gets_a_warning_and_one_job(self):
+        done = self.run_script("0::/", {"memory.max": 1024 * MIB})
+        self.assertIn("jobs=1 ", done.stdout)
+        self.assertIn("needs 2 GiB of memory and has 1024 MiB", done.stderr)
+
+    def test_a_size_with_a_unit_is_rejected(self):
+        done = self.run_script("0::/", {}, "-DHOLDFAST_BUILD_MIB=4G")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("Give a number of MiB", done.stderr)
