@@ -51,10 +51,10 @@ endfunction()
 # Most tests spend their time waiting, so scripts/test gives ctest four slots per core. A test of real processes takes
 # one slot (ctest's PROCESSORS), and a test that computes takes more.
 
-# holdfast_background_test(NAME): a long test that runs under nice. It starts first and uses the CPU time that the
-# waiting tests leave.
-function(holdfast_background_test name)
-  set_tests_properties(${name} PROPERTIES COST 1000 TIMEOUT 4800)
+# holdfast_compiler_tests(NAME...): tests that run a compiler. They would starve the servers of other tests, so they run
+# alone, and should use all cores.
+function(holdfast_compiler_tests)
+  set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON COST 1000 TIMEOUT 3000)
 endfunction()
 
 # holdfast_test(NAME [TIMEOUT seconds] [REAL_TIME | ALONE] [PRECOMPILED header] [SOURCES file...] [EXCLUDE file...]

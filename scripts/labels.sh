@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Reads tests/labels.txt for scripts/test and scripts/deps.
+# Reads tests/labels.txt for scripts/test, scripts/test-presets and scripts/deps.
 
 # select_labels TIER REGEX: sets the arrays labels, label_targets and label_packages for the labels that match REGEX.
 # TIER is main, extended or all. Exits with status 2 if no label matches.
@@ -21,3 +21,6 @@ select_labels() {
     exit 2
   fi
 }
+
+# Prints a regular expression that matches exactly the selected labels.
+selected_labels() { (IFS='|' && echo "^(${labels[*]})\$"); }

@@ -7,7 +7,8 @@ add_test(NAME "package: an external project finds, builds and runs against the i
                  -DPYTHON=${Python3_EXECUTABLE} -DDOCS=${CMAKE_SOURCE_DIR}/docs
                  -P ${CMAKE_CURRENT_SOURCE_DIR}/try_package.cmake)
 set_tests_properties("package: an external project finds, builds and runs against the installed SDK"
-                     PROPERTIES LABELS package TIMEOUT 300)
+                     PROPERTIES LABELS package)
+holdfast_compiler_tests("package: an external project finds, builds and runs against the installed SDK")
 
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   # The artifacts must be readable by everyone, whatever the umask of the build is.
@@ -23,4 +24,5 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(folders PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/sdk PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/kubernetes)
   set_tests_properties("package: release" PROPERTIES ENVIRONMENT_MODIFICATION "${folders}")
   set_tests_properties("package: fetch" "package: debian" "package: release" PROPERTIES FIXTURES_REQUIRED release TIMEOUT 3000 COST 800)
+  holdfast_compiler_tests("package: fetch")
 endif()

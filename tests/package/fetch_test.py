@@ -18,7 +18,7 @@ class Fetch(unittest.TestCase):
             # The main build covers GCC and optimization. clang without optimization is much faster.
             subprocess.run(["cmake", "-G", "Ninja", "-S", HERE / "user", "-B", build, f"-DURL=file://{archive}"],
                            env={"CXX": "clang++"} | os.environ, check=True)
-            subprocess.run(["cmake", "--build", build, "-j1"], check=True)
+            subprocess.run(["cmake", "--build", build, "--parallel", str(len(os.sched_getaffinity(0)))], check=True)
             print(f"processor time: {sum(os.times()[2:4]) - sum(before[2:4]):.0f} s")
             self.assertNotRegex((build / "CMakeCache.txt").read_text(), "(?i)sqlite|spdlog|protobuf|nghttp2|cli11|catch2|mimalloc|nlohmann|simdjson|toml|holdfast_console")
             subprocess.run([build / "user"], env=cluster.environment(), check=True)

@@ -1,6 +1,6 @@
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(name "portability: the version-dependent sources compile with the libraries of Debian 13")
-  add_test(NAME ${name} COMMAND nice -n 19 ${CMAKE_CURRENT_SOURCE_DIR}/run ${CMAKE_BINARY_DIR})
+  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${CMAKE_BINARY_DIR})
   set_tests_properties(${name} PROPERTIES LABELS portability SKIP_RETURN_CODE 77)
-  holdfast_background_test(${name})
+  holdfast_compiler_tests(${name})
 endif()

@@ -12,10 +12,10 @@ endforeach()
 holdfast_style_test(manual_links ${python} tests/style/links.py)
 
 # The rules themselves can fail.
-holdfast_process_tests(style check links report scripts)
+holdfast_process_tests(style build_resources check links report scripts)
 
 # The result does not depend on the preset.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  holdfast_style_test("clang takes every file" nice -n 19 ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
-  holdfast_background_test("style: clang takes every file")
+  holdfast_style_test("clang takes every file" ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
+  holdfast_compiler_tests("style: clang takes every file")
 endif()

@@ -1,7 +1,8 @@
 set(build ${CMAKE_BINARY_DIR}/sdk/js)
 
 add_test(NAME "sdk js only: build" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
-set_tests_properties("sdk js only: build" PROPERTIES LABELS sdk FIXTURES_SETUP sdk_js TIMEOUT 900)
+set_tests_properties("sdk js only: build" PROPERTIES LABELS sdk FIXTURES_SETUP sdk_js)
+holdfast_compiler_tests("sdk js only: build")
 
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mjs)
 foreach(file ${files})
