@@ -4,8 +4,9 @@ endif()
 holdfast_module(cli PRECOMPILED none EXCLUDE main.cc LINK holdfast_client holdfast_storage holdfast_tls CLI11::CLI11 nlohmann_json::nlohmann_json
                 tomlplusplus::tomlplusplus)
 target_compile_definitions(holdfast_cli PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
-# The commands wait for the network, and -Og saves a third of the time to compile them.
-target_compile_options(holdfast_cli PRIVATE $<$<CONFIG:Release>:-Og>)
+# The commands mostly wait for the network, and -O1 compiles them faster. With -Og, parsing a large import would take
+# nearly twice as long.
+target_compile_options(holdfast_cli PRIVATE $<$<CONFIG:Release>:-O1>)
 
 add_executable(holdfast main.cc)
 target_link_libraries(holdfast PRIVATE holdfast_cli holdfast_warnings)

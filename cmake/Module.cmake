@@ -40,8 +40,8 @@ endfunction()
 # holdfast_module(NAME [PRECOMPILED header] [EXCLUDE file...] [LINK library...])
 # A folder is a module: its sources go into the static library holdfast_NAME.
 # Included as "NAME/header.h" from the top of the tree. LINK is public.
-# PRECOMPILED names a header of cmake/precompiled, "standard" by default, or is "none". GCC ignores -Og with a header
-# that was precompiled with -O2.
+# PRECOMPILED names a header of cmake/precompiled, "standard" by default, or is "none". With a header that was
+# precompiled with -O2, a lower level saves GCC no time.
 function(holdfast_module name)
   cmake_parse_arguments(ARG "" "PRECOMPILED" "EXCLUDE;LINK" PRECOMPILED standard ${ARGN})
   holdfast_sources(sources)

@@ -4,11 +4,14 @@ import subprocess
 import threading
 import unittest
 
-from cluster import BIN, Done
+from cluster import BIN, Done, has_sanitizer
 from single_node import SingleNode
 
 MIB = 1 << 20
 LONG = "\u00e9" * 200_000
+# A sanitizer cannot start under this limit.
+LIMIT = [] if has_sanitizer() else ["prlimit", "--core=0", f"--data={1024 * MIB}"]
+measures_memory = unittest.skipIf(has_sanitizer(), "the case is about the memory limit")
 
 
 class InputLimits(SingleNode):
@@ -18,7 +21,7 @@ class InputLimits(SingleNode):
         return path
 
     def limited(self, program, *words, stdin=subprocess.DEVNULL):
-        command = ["prlimit", "--core=0", f"--data={1024 * MIB}", BIN / program, *words]
+        command = [*LIMIT, BIN / program, *words]
         done = subprocess.run(command, stdin=stdin, capture_output=True, env=self.cluster.environment(), timeout=120, check=False)
         return Done(words, done.returncode, done.stdout[:2000], done.stderr)
 
@@ -53,6 +56,7 @@ class InputLimits(SingleNode):
         threading.Thread(target=fifo.write_text, args=("wrong = 1",), daemon=True).start()
         self.assert_server_rejects("unknown option", "--config", fifo)
 
+    @measures_memory
     def test_many_tiny_values_are_rejected(self):
         self.assert_rejected("no list of keys", "import", self.file("[" + "[]," * 15_000_000 + "0]"))
         variables = "".join(f"K{number}=\n" for number in range(2_000_001))
@@ -91,6 +95,7 @@ class InputLimits(SingleNode):
         entries = ",".join(f'{{"key":"{n}","value":""}}' for n in range(20_000))
         self.assert_rejected("with the prefix", "import", self.file(f'{{"prefix":"{"p" * 100_000}","entries":[{entries}]}}'))
 
+    @measures_memory
     def test_nested_lists_cannot_multiply_the_output_without_limit(self):
         self.ok("put", *(word for number in range(10) for word in (f"m/{number}", "v" * 10_000)))
         output = self.cluster.dir / "output.sh"

@@ -3,7 +3,7 @@ import pathlib
 import re
 import unittest
 
-from cluster import eventually
+from cluster import eventually, has_sanitizer
 from single_node import SingleNode
 
 
@@ -91,8 +91,7 @@ class LongRange(SingleNode):
         eventually(lambda: self.run_cli("get", "long/999").status == 1, "more than the timeout has passed")
         self.ok("put", "long/999", "later")
         self.addCleanup(self.ok, "del", "long/999")
-        maps = pathlib.Path(f"/proc/{reader.pid}/maps").read_text()
-        if "libasan" not in maps and "tsan" not in maps:  # they keep what was freed
+        if not has_sanitizer():
             self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{reader.pid}/status").read_text())[1]), 36_000)
         keys += [line[:8].decode() for line in (reader.rest + reader.process.stdout.read()).splitlines()]
         self.assertEqual((keys, reader.end()), (self.KEYS, 0))
