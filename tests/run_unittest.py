@@ -19,6 +19,10 @@ class CountingResult(unittest.TextTestResult):
     """Counts successes directly, because testsRun omits the cases of a skipped class and ignores subtests."""
     passed = 0
 
+    def stopTestRun(self) -> None:
+        super().stopTestRun()
+        print(f"CPU time, including child processes: {sum(os.times()[:4]):.1f} s")
+
     def addSuccess(self, test: unittest.TestCase) -> None:
         super().addSuccess(test)
         self.passed += 1
@@ -59,7 +63,6 @@ def main(names: list[str]) -> int:
     assert isinstance(result, CountingResult)
     skips += [(case.id(), reason) for case, reason in result.skipped]
     skips += [(case.id(), "marked as an expected failure") for case, _ in result.expectedFailures]
-    print(f"CPU time, including child processes: {sum(os.times()[:4]):.1f} s")
     for failure in thread_failures:
         print(f"error: {failure}")
     return Outcome(bool(thread_failures) or not result.wasSuccessful(), result.passed, skips).report()

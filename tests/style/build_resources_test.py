@@ -34,7 +34,8 @@ class BuildResources(unittest.TestCase):
         files = {"a/memory.max": 1960 * MIB, "a/b/memory.max": "max", "a/b/memory.high": 3000 * MIB, "other/memory.max": MIB}
         self.assertEqual(self.choice("0::/a/b", files), (1, 1960))
         self.assertEqual(self.choice("0::/a/b", files | {"a/b/memory.high": 1920 * MIB}), (1, 1920))
-        hidden = {"memory/memory.limit_in_bytes": 9223372036854771712, "memory/memory.stat": f"cache 0\nhierarchical_memory_limit {1930 * MIB}"}
+        hidden = {"memory/memory.limit_in_bytes": 9223372036854771712,
+                  "memory/memory.stat": f"cache 0\nhierarchical_memory_limit {1930 * MIB}"}
         self.assertEqual(self.choice("4:memory:/a", hidden), (1, 1930))
 
     def test_the_cores_and_the_cpu_quota_limit_the_jobs(self):

@@ -99,7 +99,7 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
       await assertLostAt(lock, dueMs + safeMs);
     });
 
-  scenario("an older response does not shorten the safe time", async ({ clock, received, hold, assertLostAt }) => {
+  scenario("an older response keeps the safe time", async ({ clock, received, hold, assertLostAt }) => {
     const lock = await hold();
     await clock.advanceTo(safeMs - 1);
     const [older, newer] = received("leases/keepAlive");
@@ -143,7 +143,7 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
 
   const tooLateMs = ceil(safeMs - ttlMs / 3);
   for (const [timeMs, isAccepted] of [[tooLateMs - 1, true], [tooLateMs, false]]) {
-    scenario(`a grant ${isAccepted ? "is accepted with" : "waits for a renewal without"} more than a third of the TTL`,
+    scenario(`a grant ${isAccepted ? "is accepted with" : "is renewed first without"} over TTL/3 left`,
       async ({ clock, withheld, received, hold }) => {
         withheld.add("locks/enqueue");
         let lock;
@@ -156,7 +156,7 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
       });
   }
 
-  scenario("after a blocked event loop, a lock is unsafe before any timer has fired", async ({ clock, hold }) => {
+  scenario("after a blocked loop, a lock is unsafe before any timer fires", async ({ clock, hold }) => {
     const lock = await hold();
     clock.blockUntil(safeMs - 1);
     assert.equal(lock.isSafe(), true);
@@ -186,7 +186,7 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
     await assertLost(lock);
   });
 
-  scenario("a wall clock that is set back does not postpone the loss", async ({ clock, hold, assertLostAt }) => {
+  scenario("setting the wall clock back does not delay the loss", async ({ clock, hold, assertLostAt }) => {
     const lock = await hold();
     clock.moveWallClock(-3_600_000);
     await assertLostAt(lock, safeMs);
@@ -213,7 +213,7 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
     });
   }
 
-  scenario("a renewal is due a third of the TTL after the last one was sent", async ({ clock, hold, renewalAt }) => {
+  scenario("a renewal is due TTL/3 after the last one was sent", async ({ clock, hold, renewalAt }) => {
     const lock = await hold();
     for (let number = 1; number <= 6; number++) {
       const renewal = await renewalAt(number * dueMs);
@@ -231,10 +231,12 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
 
   scenario("a holder repeats a failed renewal after a constant pause", async ({ hold, renewalAt }) => {
     await hold();
-    for (let number = 0; number < 5; number++) await (await renewalAt(dueMs + number * retryPauseMs(ttlMs))).fail();
+    for (let number = 0; number < 5; number++) {
+      await (await renewalAt(dueMs + number * retryPauseMs(ttlMs))).fail();
+    }
   });
 
-  scenario("a registration doubles the pause, and outlasts its TTL", async ({ client, received, renewalAt }) => {
+  scenario("a registration backs off, and outlasts its TTL", async ({ client, received, renewalAt }) => {
     await client.register("web", { id: "a", address: "127.0.0.1", port: 1, ttlMs });
     let timeMs = dueMs;
     for (let pauseMs = retryPauseMs(ttlMs); timeMs < 2 * ttlMs; pauseMs = min(2 * pauseMs, ttlMs / 6)) {
