@@ -10,12 +10,9 @@
 #include <vector>
 
 #include "rpc/etcd/grpc_call.h"
+#include "rpc/etcd/protobuf_log.h"
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/forwarded_for.h"
-
-#if GOOGLE_PROTOBUF_VERSION >= 4022000
-#include <absl/log/globals.h>
-#endif
 
 namespace holdfast::rpc::etcd {
 namespace {
@@ -25,15 +22,6 @@ constexpr std::size_t kMaxKeptMessage = 64 * 1024;
 constexpr std::ptrdiff_t kMaxQueuedOfAll = 32 << 20;
 // Of an error's text, encoded: clients take few KiB of headers.
 constexpr std::size_t kMaxTextBytes = 4 * 1024;
-
-/// A client is told that its request cannot be parsed. Protobuf would also write that to the member's stderr.
-void silence_protobuf() {
-#if GOOGLE_PROTOBUF_VERSION >= 4022000
-  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
-#else
-  static const google::protobuf::LogSilencer silencer;
-#endif
-}
 
 /// A request that was answered before it was whole.
 class Answered final : public net::Http2Exchange {
