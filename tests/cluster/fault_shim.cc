@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -95,7 +96,15 @@ bool has_clock_stopped() {
 /// handler itself cannot be the trigger.
 void dump_counts(int) { getsid(0); }
 
-[[gnu::constructor]] void install_dump_handler() { static_cast<void>(std::signal(SIGURG, dump_counts)); }
+/// ThreadSanitizer's allocator reads the clock, and would deadlock if that opened the file or called dlsym().
+bool is_loaded = false;
+
+[[gnu::constructor]] void load() {
+  static_cast<void>(std::signal(SIGURG, dump_counts));
+  faults();
+  original<clock_gettime>("clock_gettime");
+  is_loaded = true;
+}
 
 }  // namespace
 
@@ -132,6 +141,7 @@ int statvfs(const char* path, struct statvfs* status) noexcept {
 }
 
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  if (!is_loaded) return static_cast<int>(syscall(SYS_clock_gettime, clock, time));
   const int result = original<clock_gettime>("clock_gettime")(clock, time);
   const std::int64_t now = to_nanoseconds(*time);
   if (clock == CLOCK_REALTIME)
