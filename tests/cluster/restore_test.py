@@ -5,6 +5,7 @@ import re
 import shutil
 import signal
 import sqlite3
+import subprocess
 import time
 import unittest
 
@@ -269,7 +270,7 @@ class LostMajority(unittest.TestCase):
     def test_the_last_survivor_founds_a_new_cluster_with_what_it_has(self):
         with Survivor() as cluster:
             cluster.ok("put", "colour", "blue")
-            holder = cluster.spawn("lock", "deploy", "--", "sleep", "1000")
+            holder = cluster.spawn("lock", "deploy", stdin=subprocess.PIPE)
             token = holder.json()["token"]
             watch = cluster.spawn("watch", "colour", endpoints=cluster.endpoint("n1"))
             eventually(lambda: cluster.ok("put", "colour", "green") and watch.has_output(), "the watch has begun")
@@ -277,6 +278,7 @@ class LostMajority(unittest.TestCase):
             before = cluster.ok("member", "list")["cluster_id"]
             last = cluster.ok("put", "other", "x")["revision"]
             cluster.lose_majority()
+            holder.close()  # A running holder may give up during the outage, and release the lock in the new cluster.
             cluster.start("n1")
             cluster.await_ready("n1")
             self.assertIn("event=new_cluster_forced", cluster.log("n1"))
