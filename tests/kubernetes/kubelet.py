@@ -70,6 +70,7 @@ class Pod(threading.Thread):
                         for volume in self.spec["volumes"]}
         self.is_deleted = threading.Event()
         self.is_killed = False
+        self.has_responded = False  # to a probe
         self.process = None
         self.reported = None
 
@@ -113,7 +114,9 @@ class Pod(threading.Thread):
             status = self.run_container(main)
         if self.spec["restartPolicy"] == "Always":
             # A real kubelet would restart the container. No member has a reason to exit.
-            assert self.is_killed or (self.is_deleted.is_set() and status == 0), f"{self.name} exited with status {status}"
+            # SIGTERM kills a container that is still starting, because the member has not installed its handler yet.
+            has_stopped = status == 0 or (status == -signal.SIGTERM and not self.has_responded)
+            assert self.is_killed or (self.is_deleted.is_set() and has_stopped), f"{self.name} exited with status {status}"
             self.report("Running")
         else:
             self.report("Succeeded" if status == 0 else "Failed")
@@ -199,9 +202,11 @@ class Pod(threading.Thread):
         with contextlib.closing(http.client.HTTPConnection(self.address, port, timeout=probe["timeoutSeconds"])) as connection:
             try:
                 connection.request("GET", probe["httpGet"]["path"])
-                return connection.getresponse().status
+                status = connection.getresponse().status
             except (OSError, http.client.HTTPException):
                 return None
+        self.has_responded = True
+        return status
 
     def kill(self):
         """Simulates the failure of the pod's machine. The pod stays unready until it is deleted."""

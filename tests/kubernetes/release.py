@@ -46,7 +46,8 @@ class Release:
                 log = pod.log_path.read_text(errors="replace") if pod.log_path.exists() else ""
                 lines = [line for line in log.splitlines() if "event=slow" not in line]
                 print(f"--- the last lines of {pod.name} at {pod.address}:", *lines[-25:], sep="\n", flush=True)
-        assert not self.kubelet.errors, "\n".join(self.kubelet.errors)
+        if self.kubelet.errors:
+            raise AssertionError("\n".join(self.kubelet.errors)) from None  # The test's own failure is only a consequence.
 
     def eventually(self, condition, what):
         def check():
