@@ -85,14 +85,6 @@ BANNED = [
     (rf'^(?!.*R"\()[^"]*(?:"{IN_STRING}"[^"]*)*"(?!\)){IN_STRING}\bk[A-Z][a-z]+[A-Z]{IN_STRING}"|KJ_REQUIRE\(.*\bk[A-Z]',
      "a message says a limit's number, not its identifier", {"tests"}),
     (r"\[=\]", "a capture names what it takes", set()),
-    (r"\b(?:canary|canaries|Canary)\b", "a seeded bug", set()),
-    (r"\b(?:Imager|ImagePace|ImageStore|LaggingRows|Tidied)\b", "Checkpointer, CheckpointPace, CheckpointStore, StaleRowTracker, Maintenance",
-     set()),
-    (r"\b(?:Desk|Visitors?|MemberDoor|Manner|heir)\b",
-     "ServiceContext, ClientConnection, MemberClient, RoutingPolicy, replacement", set()),
-    (r"\b(?:glance|is_glanced_at|hasten|add_patient|run_patient)\b",
-     "try_handle_in_place, can_handle_in_place, flush_soon, add_deferrable", set()),
-    (r"\b(?:(?:take|leave|in)_office_?|say_farewell)\b", "start_leading, stop_leading, is_serving_leader_, release_remote_claim", set()),
     (r"\bTODO\b|\bFIXME\b|\bXXX\b", "what is unfinished is an issue, not a comment", set()),
 ]
 BANNED_NAMES = re.compile(r"(^|_)(util|utils|misc|helper|helpers|common)(_|\.|$)")

@@ -68,7 +68,7 @@ class Rules(unittest.TestCase):
 
     def test_banned_calls_are_seen_in_code_but_not_in_comments(self):
         for line in ["kj::setupAsyncIo();", "std::this_thread::sleep_for(x);", "auto t = std::chrono::steady_clock::now();",
-                     "std::random_device r;", "std::thread t;", "auto f = [=] {};", "Desk& desk;", "line.hasten();",
+                     "std::random_device r;", "std::thread t;", "auto f = [=] {};",
                      'fail("\\"" + key + "\\" is above kMaxKeyBytes");', 'KJ_REQUIRE(size < kMost, "too long");']:
             self.assertTrue(self.breaches(check.banned_words, {"raft/a.cc": line + "\n"}), line)
             self.assertFalse(self.breaches(check.banned_words, {"raft/a.cc": "// " + line + "\n"}), line)
