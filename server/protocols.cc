@@ -8,8 +8,10 @@
 #include "net/capnp/message_stream.h"
 #include "net/resolve.h"
 #include "rpc/consul/api.h"
-#include "rpc/http/http2_connection.h"
-#include "rpc/http/http_connection.h"
+#include "rpc/etcd/grpc_service.h"
+#include "rpc/http/routes.h"
+#include "rpc/http/transport/http1_connection.h"
+#include "rpc/http/transport/http2_connection.h"
 
 namespace holdfast::server {
 
@@ -61,10 +63,9 @@ std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, ne
   const std::shared_ptr<const rpc::Caller> caller = admit(socket);
   switch (spoken) {
     case net::Protocol::kHttp2:
-      return std::make_unique<rpc::http::Http2Connection>(loop_, context, std::move(socket), access, caller,
-                                                          std::move(closed));
+      return serve_http2(std::move(socket), access, caller, std::move(closed));
     case net::Protocol::kHttp1:
-      return serve_http(std::move(socket), access, caller, std::move(closed));
+      return serve_http1(std::move(socket), access, caller, std::move(closed));
     case net::Protocol::kCapnp:
       break;
   }
@@ -74,15 +75,28 @@ std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, ne
 
 std::unique_ptr<net::ServedConnection> Protocols::serve_pages(net::Socket socket, Callback<void()> closed) {
   const std::shared_ptr<const rpc::Caller> caller = admit(socket);
-  return serve_http(std::move(socket), {.has_api = false}, caller, std::move(closed));
+  return serve_http1(std::move(socket), {.has_api = false}, caller, std::move(closed));
 }
 
-std::unique_ptr<net::ServedConnection> Protocols::serve_http(net::Socket socket,
-                                                             const rpc::http::Access& access,
-                                                             const std::shared_ptr<const rpc::Caller>& caller,
-                                                             Callback<void()> closed) {
-  return std::make_unique<rpc::http::HttpConnection>(loop_, api_server_.context(), std::move(socket), access,
-                                                     caller, std::move(closed));
+std::unique_ptr<net::ServedConnection> Protocols::serve_http1(
+    net::Socket socket, const rpc::http::Access& access, const std::shared_ptr<const rpc::Caller>& caller,
+    Callback<void()> closed) {
+  auto routes = std::make_unique<rpc::http::Routes>(api_server_.context(), access, caller);
+  return std::make_unique<rpc::http::Http1Connection>(loop_, std::move(socket), std::move(routes),
+                                                      std::move(closed));
+}
+
+std::unique_ptr<net::ServedConnection> Protocols::serve_http2(
+    net::Socket socket, const rpc::http::Access& access, const std::shared_ptr<const rpc::Caller>& caller,
+    Callback<void()> closed) {
+  rpc::ServiceContext& context = api_server_.context();
+  auto routes = std::make_unique<rpc::http::Routes>(context, access, caller);
+  const auto create_grpc = [&, accounts = socket.accounts()](net::Http2Service& http) {
+    return kj::heap<rpc::etcd::GrpcService>(context, caller, access.is_encrypted, &http, accounts);
+  };
+  return std::make_unique<rpc::http::Http2Connection>(
+      loop_, std::move(socket), std::move(routes), create_grpc, rpc::etcd::max_message_bytes(context.limits),
+      std::move(closed));
 }
 
 std::shared_ptr<const rpc::Caller> Protocols::admit(const net::Socket& socket) {

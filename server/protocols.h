@@ -63,9 +63,12 @@ class Protocols {
   std::unique_ptr<net::ServedConnection> serve_pages(net::Socket socket, Callback<void()> closed);
 
  private:
-  std::unique_ptr<net::ServedConnection> serve_http(net::Socket socket, const rpc::http::Access& access,
-                                                    const std::shared_ptr<const rpc::Caller>& caller,
-                                                    Callback<void()> closed);
+  std::unique_ptr<net::ServedConnection> serve_http1(net::Socket socket, const rpc::http::Access& access,
+                                                     const std::shared_ptr<const rpc::Caller>& caller,
+                                                     Callback<void()> closed);
+  std::unique_ptr<net::ServedConnection> serve_http2(net::Socket socket, const rpc::http::Access& access,
+                                                     const std::shared_ptr<const rpc::Caller>& caller,
+                                                     Callback<void()> closed);
   /// Who is at the other end of a connection.
   std::shared_ptr<const rpc::Caller> admit(const net::Socket& socket);
 

@@ -4,8 +4,8 @@
 
 #include "base/text.h"
 #include "rpc/consul/api.h"
-#include "rpc/http/answer.h"
-#include "rpc/http/request_body.h"
+#include "rpc/http/transport/request.h"
+#include "rpc/http/transport/response.h"
 
 namespace holdfast::rpc::consul {
 

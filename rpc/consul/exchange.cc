@@ -8,8 +8,9 @@
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/forwarded_for.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/json_text.h"
+#include "rpc/http/transport/headers.h"
+#include "rpc/http/transport/response.h"
 
 namespace holdfast::rpc::consul {
 
@@ -138,7 +139,7 @@ std::optional<Sent> Exchange::refuse_datacenter(const std::string& name) {
 CallOptions Exchange::call_options() const {
   std::string token = text("token");
   if (token.empty()) token = trimmed(http::find_header(request_.headers, "X-Consul-Token").value_or(""));
-  if (token.empty()) token = request_.credentials.text;
+  if (token.empty()) token = client_.credentials.text;
   CallOptions options = client_.options();
   const Caller& caller = *options.caller;
   const std::string& default_user = client_.context.consul.user;
@@ -198,8 +199,8 @@ Sent Exchange::query(QueryCatalog query, std::function<Sent(const CatalogView&)>
   if (options.wait) {
     if (const Result<void> allowed = client_.check_wait_limit(); !allowed) return send_error(allowed.error());
     options.timeout = kBlockingReadTimeout;
-    client_.is_polling = true;
-    client_.start_waiting();
+    client_.channel.is_polling = true;
+    client_.channel.start_waiting();
   }
   return ask(client_.context, std::move(query), options)
       .then([this, wait = options.wait, then = std::move(then)](const Result<Answer>& answer) {
@@ -225,7 +226,7 @@ void Exchange::add_index_headers(const CatalogAnswer& answer, const std::optiona
 // --- Responses
 
 kj::HttpHeaders Exchange::headers(kj::StringPtr content_type) const {
-  kj::HttpHeaders headers = http::inert_headers(client_.headers, content_type);
+  kj::HttpHeaders headers = http::inert_headers(content_type);
   for (const auto& [name, value] : extra_headers_) headers.add(name, value.c_str());
   return headers;
 }

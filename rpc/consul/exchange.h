@@ -11,7 +11,7 @@
 #include "rpc/consul/filter/filter.h"
 #include "rpc/consul/listing.h"
 #include "rpc/http/handlers.h"
-#include "rpc/http/url.h"
+#include "rpc/http/transport/url.h"
 #include "rpc/methods.h"
 
 namespace holdfast::rpc::consul {

@@ -67,7 +67,7 @@ ListingCursor::ListingCursor(http::Client& client, catalog::Shared<CatalogView> 
     : context_(client.context),
       view_(std::move(view)),
       listing_(std::move(listing)),
-      charge_(client.accounts.responses) {
+      charge_(client.channel.accounts.responses) {
   if (listing_.is_stateful) {
     encoding_ = std::make_shared<ViewEncoding>(ViewEncoding{listing_.start});
     is_shared_ = false;

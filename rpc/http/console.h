@@ -4,7 +4,7 @@
 
 #include "rpc/http/console_bundle.h"
 #include "rpc/http/handlers.h"
-#include "rpc/http/static_files.h"
+#include "rpc/http/transport/static_files.h"
 
 namespace holdfast::rpc::http {
 

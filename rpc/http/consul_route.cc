@@ -50,8 +50,7 @@ bool is_consul_path(std::string_view path) {
 
 kj::Promise<void> serve_consul(Client& client, const HttpRequest& request, Response& response) {
   if (client.access.consul) return client.access.consul->serve(client, request, response);
-  return send_rejection(response, client.headers, ErrorFormat::kPlain, 404,
-                        "this port does not serve Consul's API");
+  return send_rejection(response, ErrorFormat::kPlain, 404, "this port does not serve Consul's API");
 }
 
 }  // namespace holdfast::rpc::http

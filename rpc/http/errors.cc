@@ -1,8 +1,8 @@
 #include "rpc/http/errors.h"
 
 #include "base/json_string.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_exchange.h"
+#include "rpc/http/transport/headers.h"
 #include "rpc/http/v1/native_json.h"
 #include "schema/error.h"
 
@@ -49,11 +49,13 @@ std::string rejection_body(ErrorFormat format, unsigned status, std::string_view
   return body + "}\n";
 }
 
-kj::Promise<void> send_rejection(Response& response, const kj::HttpHeaderTable& table, ErrorFormat format,
-                                 unsigned status, std::string_view message) {
-  if (format == ErrorFormat::kPlain)
-    return send_answer(response, inert_headers(table, kPlainTextType), status, std::string(message));
-  return send_answer(response, table, status, "application/json", rejection_body(format, status, message));
+kj::HttpHeaders rejection_headers(ErrorFormat format) {
+  return format == ErrorFormat::kPlain ? inert_headers(kPlainTextType) : content_headers("application/json");
+}
+
+kj::Promise<void> send_rejection(Response& response, ErrorFormat format, unsigned status,
+                                 std::string_view message) {
+  return send_answer(response, rejection_headers(format), status, rejection_body(format, status, message));
 }
 
 unsigned status_of(Errc code) {
@@ -118,20 +120,29 @@ unsigned status_of(Errc code) {
   return 500;
 }
 
-kj::Promise<void> send_error(Response& response, const kj::HttpHeaderTable& table, const Error& error,
-                             unsigned status) {
+kj::Promise<void> send_error(Response& response, const Error& error, unsigned status) {
   if (status == 0) status = status_of(error.code);
   if (error.code == Errc::kOverloaded && status == status_of(error.code))
-    return send_overloaded(response, table, error, kDefaultRetryAfter);
-  return send_answer(response, table, status, "application/json", coded_body(error));
+    return send_overloaded(response, error, kDefaultRetryAfter);
+  kj::HttpHeaders headers = content_headers("application/json");
+  if (status == 401) {
+    // Some clients read only the first challenge, and Python ignores Basic without a realm. A browser caches
+    // Basic credentials and adds them to the requests of any page, which refusal_of_page() guards against.
+    headers.add("WWW-Authenticate", R"(Basic realm="holdfast", charset="UTF-8")");
+    headers.add("WWW-Authenticate", "Bearer");
+  }
+  return send_answer(response, headers, status, coded_body(error));
 }
 
-kj::Promise<void> send_overloaded(Response& response, const kj::HttpHeaderTable& table, const Error& error,
-                                  std::chrono::seconds retry_after) {
-  kj::HttpHeaders headers(table);
-  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+kj::Promise<void> send_overloaded(Response& response, const Error& error, std::chrono::seconds retry_after) {
+  kj::HttpHeaders headers = content_headers("application/json");
   headers.add("Retry-After", kj::str(retry_after.count()));
   return send_answer(response, headers, status_of(error.code), coded_body(error));
+}
+
+Error body_too_large(std::size_t most) {
+  // Terraform and OpenTofu look for "too large", and then split their state into several keys.
+  return {Errc::kLimitExceeded, "the request is too large: the limit is " + std::to_string(most) + " bytes"};
 }
 
 Error error_of(const kj::Exception& exception) {

@@ -2,7 +2,6 @@
 
 #include <kj/compat/http.h>
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,26 +11,14 @@
 
 namespace holdfast::rpc::http {
 
-/// A request that has passed the checks of its route.
-struct HttpRequest {
-  kj::HttpMethod verb;
-  std::string_view path;   ///< "/v1/config/put"
-  std::string_view query;  ///< the text after the question mark; see parse_query()
-  const kj::HttpHeaders& headers;
-  kj::AsyncInputStream& body;
-  Authorization credentials;  ///< empty unless the route's login policy accepts them
-  /// The content of `body`, if all of it has already arrived. A handler that uses this need not read `body`.
-  std::optional<std::string_view> complete_body = {};
-  const char* allowed_origin = nullptr;  ///< the result of allowed_origin(), for gateway_headers()
-};
-
 /// JSON may need three bytes where a message has one, for example in text from Python's json module.
 inline std::size_t max_body_bytes(const Client& client) { return 3 * client.context.limits.frame_bytes(); }
 
 /// The values of all X-Forwarded-For headers, separated by commas.
 std::string forwarded_for(const kj::HttpHeaders& headers);
 
-/// Responds to a request. The arguments outlive the promise. Handlers keep no state between requests.
+/// Responds to a request that has passed the checks of its route. The arguments outlive the promise. Handlers
+/// keep no state between requests.
 using Handler = kj::Promise<void>(Client& client, const HttpRequest& request, Response& response);
 
 /// The implementation of Consul's API. The server supplies it, because rpc/consul depends on this module.

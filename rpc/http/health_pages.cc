@@ -10,9 +10,9 @@
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/etcd/header.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/handlers.h"
-#include "rpc/http/url.h"
+#include "rpc/http/transport/response.h"
+#include "rpc/http/transport/url.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -64,7 +64,7 @@ kj::Promise<void> send_health(Client& client, Response& response, std::string_vi
   text += reason.empty() ? "true" : "false";
   text += R"(","reason":)";
   write_json_string(reason, text);
-  return send_answer(response, client.headers, reason.empty() ? 200 : 503, "application/json", text + "}");
+  return send_answer(response, reason.empty() ? 200 : 503, "application/json", text + "}");
 }
 
 std::string line_of(const Check& check) {
@@ -72,7 +72,7 @@ std::string line_of(const Check& check) {
   return "[-]" + check.name + " failed: " + check.failure + "\n";
 }
 
-kj::Promise<void> send_checks(Client& client, const HttpRequest& request, Response& response,
+kj::Promise<void> send_checks(const HttpRequest& request, Response& response,
                               const std::vector<Check>& checks) {
   std::string text;
   bool passed = true;
@@ -81,7 +81,7 @@ kj::Promise<void> send_checks(Client& client, const HttpRequest& request, Respon
     text += line_of(check);
   }
   text += std::string(request.path) + (passed ? " check passed\n" : " check failed\n");
-  return send_answer(response, client.headers, passed ? 200 : 503, "text/plain; charset=utf-8",
+  return send_answer(response, passed ? 200 : 503, "text/plain; charset=utf-8",
                      passed && !has_parameter(request, "verbose") ? "ok" : text);
 }
 
@@ -93,17 +93,15 @@ std::optional<std::string_view> check_name(const HttpRequest& request) {
 }
 
 /// The status and the body are those of etcd 3.5.
-kj::Promise<void> send_one_check(Client& client, const HttpRequest& request, Response& response,
-                                 const Check& check) {
+kj::Promise<void> send_one_check(const HttpRequest& request, Response& response, const Check& check) {
   const bool passed = check.failure.empty();
   std::string text = !passed || has_parameter(request, "verbose") ? line_of(check) : "";
   text += passed ? "ok\n" : "\n";
-  return send_answer(response, client.headers, passed ? 200 : 503, "text/plain; charset=utf-8", text);
+  return send_answer(response, passed ? 200 : 503, "text/plain; charset=utf-8", text);
 }
 
-kj::Promise<void> reject_check(Client& client, std::string_view name, std::string_view available,
-                               Response& response) {
-  return send_rejection(response, client.headers, ErrorFormat::kText, 404,
+kj::Promise<void> reject_check(std::string_view name, std::string_view available, Response& response) {
+  return send_rejection(response, ErrorFormat::kText, 404,
                         "unknown check \"" + abbreviated(name) + "\"; available: " + std::string(available));
 }
 
@@ -124,8 +122,8 @@ kj::Promise<std::string> why_learner(Client& client) {
 
 kj::Promise<void> serve_readiness_check(Client& client, const HttpRequest& request, Response& response,
                                         std::string_view name) {
-  const auto send = [&client, &request, &response, name](std::string failure) {
-    return send_one_check(client, request, response, {std::string(name), std::move(failure)});
+  const auto send = [&request, &response, name](std::string failure) {
+    return send_one_check(request, response, {std::string(name), std::move(failure)});
   };
   if (name == "serializable_read") return send("");
   if (name == "linearizable_read") return why_no_read(client).then(kj::cp(send));
@@ -136,14 +134,13 @@ kj::Promise<void> serve_readiness_check(Client& client, const HttpRequest& reque
       return send(found == health.conditions.end() ? "" : "alarm activated: CORRUPT");
     });
   }
-  return reject_check(client, name, "data_corruption, linearizable_read, non_learner, serializable_read",
-                      response);
+  return reject_check(name, "data_corruption, linearizable_read, non_learner, serializable_read", response);
 }
 
 }  // namespace
 
-kj::Promise<void> serve_version(Client& client, const HttpRequest& /*request*/, Response& response) {
-  return send_answer(response, client.headers, 200, "application/json",
+kj::Promise<void> serve_version(Client& /*client*/, const HttpRequest& /*request*/, Response& response) {
+  return send_answer(response, 200, "application/json",
                      R"({"etcdserver":")" + std::string(etcd::kServerVersion) + R"(","etcdcluster":")" +
                          std::string(etcd::kClusterVersion) + R"("})");
 }
@@ -166,12 +163,12 @@ kj::Promise<void> serve_health(Client& client, const HttpRequest& request, Respo
 }
 
 /// Does not fail for problems that a restart cannot fix.
-kj::Promise<void> serve_livez(Client& client, const HttpRequest& request, Response& response) {
+kj::Promise<void> serve_livez(Client& /*client*/, const HttpRequest& request, Response& response) {
   const Check check{"serializable_read", ""};
   const auto name = check_name(request);
-  if (!name) return send_checks(client, request, response, {check});
-  if (*name != check.name) return reject_check(client, *name, check.name, response);
-  return send_one_check(client, request, response, check);
+  if (!name) return send_checks(request, response, {check});
+  if (*name != check.name) return reject_check(*name, check.name, response);
+  return send_one_check(request, response, check);
 }
 
 /// Fails for the conditions that `holdfast health` reports, except for lag that the whole quorum shares.
@@ -184,11 +181,11 @@ kj::Promise<void> serve_readyz(Client& client, const HttpRequest& request, Respo
       checks.push_back({condition.name, condition.reason});
     }
     if (has_parameter(request, "exclude", "linearizable_read")) {
-      return send_checks(client, request, response, checks);
+      return send_checks(request, response, checks);
     }
-    return why_no_read(client).then([&client, &request, &response, checks](std::string why) mutable {
+    return why_no_read(client).then([&request, &response, checks](std::string why) mutable {
       checks.push_back({"linearizable_read", std::move(why)});
-      return send_checks(client, request, response, checks);
+      return send_checks(request, response, checks);
     });
   });
 }

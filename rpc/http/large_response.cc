@@ -24,12 +24,12 @@ bool may_buffer_in_turns(const ServiceContext& context, const LargeBody& body) {
 /// Connects a PacedOutput to an HTTP response. It must outlive the promise of send().
 class LargeResponse {
  public:
-  LargeResponse(Client& client, kj::HttpService::Response& response, kj::HttpHeaders headers, LargeBody body)
+  LargeResponse(Client& client, Response& response, kj::HttpHeaders headers, LargeBody body)
       : response_(response),
         headers_(kj::mv(headers)),
         body_(std::move(body)),
         text_(std::move(body_.start)),
-        charge_(client.accounts.responses),
+        charge_(client.channel.accounts.responses),
         output_(client.context, client.options().connection(), [this](std::string_view slice) {
           text_ += slice;
           update_charge();
@@ -79,7 +79,7 @@ class LargeResponse {
                                   : source + text_.size());
   }
 
-  kj::HttpService::Response& response_;
+  Response& response_;
   const kj::HttpHeaders headers_;
   LargeBody body_;
   std::string text_;  // generated and not yet written
@@ -91,8 +91,8 @@ class LargeResponse {
 
 }  // namespace
 
-kj::Promise<void> send_large_response(Client& client, kj::HttpService::Response& response,
-                                      kj::HttpHeaders headers, LargeBody body) {
+kj::Promise<void> send_large_response(Client& client, Response& response, kj::HttpHeaders headers,
+                                      LargeBody body) {
   if (body.is_buffered && !may_buffer_in_turns(client.context, body)) {
     while (body.rest) {
       if (body.rest(body.start)) body.rest = {};

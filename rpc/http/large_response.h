@@ -30,7 +30,7 @@ struct LargeBody {
 /// Sends status 200 and the body, whose slices are generated in the connection's turns in the fair queue. An
 /// exception of the generator rejects the promise. The texts that `headers` refers to must outlive the
 /// promise.
-kj::Promise<void> send_large_response(Client& client, kj::HttpService::Response& response,
-                                      kj::HttpHeaders headers, LargeBody body);
+kj::Promise<void> send_large_response(Client& client, Response& response, kj::HttpHeaders headers,
+                                      LargeBody body);
 
 }  // namespace holdfast::rpc::http

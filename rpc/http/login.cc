@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
-#include "rpc/http/answer.h"
+#include "rpc/http/transport/headers.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -39,21 +39,21 @@ Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPoli
   return credentials;
 }
 
-std::optional<std::string> token_without_login(const Client& client, const Authorization& shown) {
-  if (!shown.is_basic) return shown.text;
+std::optional<std::string> token_without_login(const Client& client) {
+  if (!client.credentials.is_basic) return client.credentials.text;
   // Without users, Basic credentials are meant for a proxy, and must not make a call depend on a leader.
   if (!client.context.has_users()) return std::string();
   return std::nullopt;
 }
 
-kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& shown) {
-  if (auto token = token_without_login(client, shown)) return Result<std::string>(*std::move(token));
-  const std::size_t colon = shown.text.find(':');
+kj::Promise<Result<std::string>> token_of(Client& client) {
+  if (auto token = token_without_login(client)) return Result<std::string>(*std::move(token));
+  const std::string& text = client.credentials.text;
+  const std::size_t colon = text.find(':');
   if (colon == std::string::npos)
     return Result<std::string>(fail(Errc::kNotLoggedIn, "Basic credentials must be USER:PASSWORD in base64"));
   auto abandoned = when_abandoned(client).then([]() -> Result<Answer> { KJ_UNREACHABLE; });
-  return ask(client.context, LogIn{shown.text.substr(0, colon), shown.text.substr(colon + 1), true},
-             client.options())
+  return ask(client.context, LogIn{text.substr(0, colon), text.substr(colon + 1), true}, client.options())
       .exclusiveJoin(kj::mv(abandoned))
       .then([](Result<Answer> answer) -> Result<std::string> {
         if (answer) return std::get<IssuedToken>(*answer).text;
@@ -65,10 +65,10 @@ kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& s
 }
 
 kj::Promise<void> when_abandoned(Client& client) {
-  return client.gone.addBranch()
+  return client.channel.when_closing()
       .then([&client]() -> kj::Promise<void> {
-        if (client.is_stopping) return kj::NEVER_DONE;
-        return client.timer.afterDelay(kTimeAfterDisconnect);
+        if (client.channel.is_stopping()) return kj::NEVER_DONE;
+        return client.channel.timer.afterDelay(kTimeAfterDisconnect);
       })
       .then([]() -> kj::Promise<void> { return KJ_EXCEPTION(DISCONNECTED, "the client disconnected"); });
 }

@@ -19,12 +19,6 @@ struct LoginPolicy {
   bool has_password_in_body = false;
 };
 
-/// The credentials in a request's Authorization header.
-struct Authorization {
-  bool is_basic = false;
-  std::string text = {};  ///< "USER:PASSWORD" for Basic, and otherwise a token
-};
-
 /// The token in "Sec-WebSocket-Protocol: Bearer, TOKEN". A browser cannot set any other header of a WebSocket
 /// handshake.
 std::optional<std::string_view> subprotocol_token(const kj::HttpHeaders& headers);
@@ -33,9 +27,9 @@ std::optional<std::string_view> subprotocol_token(const kj::HttpHeaders& headers
 Authorization read_authorization(const kj::HttpHeaders& headers, const LoginPolicy& policy);
 
 /// The token for the request's calls. Logs in if the credentials are a password. Empty: no token.
-kj::Promise<Result<std::string>> token_of(Client& client, const Authorization& shown);
+kj::Promise<Result<std::string>> token_of(Client& client);
 /// The same without a promise. Returns: nullopt if a password has to be checked.
-std::optional<std::string> token_without_login(const Client& client, const Authorization& shown);
+std::optional<std::string> token_without_login(const Client& client);
 
 /// Fails with DISCONNECTED soon after the client has disconnected. Join a password check with this promise,
 /// so that an abandoned attempt leaves the password queue sooner than other requests are cancelled.

@@ -12,11 +12,11 @@
 #include "base/json_string.h"
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/large_response.h"
 #include "rpc/http/login.h"
-#include "rpc/http/url.h"
+#include "rpc/http/transport/response.h"
+#include "rpc/http/transport/url.h"
 
 /// /prometheus/sd: the instances as targets for Prometheus's http_sd_configs.
 /// docs/guides/dns-and-prometheus.md
@@ -130,24 +130,22 @@ SliceGenerator generate_targets(TargetQuery query, ListedInstances listed) {
 
 kj::Promise<void> serve_targets(Client& client, const HttpRequest& request, Response& response) {
   Result<TargetQuery> query = read_target_query(request.query);
-  if (!query) return send_error(response, client.headers, query.error());
-  auto listed =
-      token_of(client, request.credentials)
-          .then([&client, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
-            if (!token) return Result<Answer>(fail(std::move(token.error())));
-            CallOptions options = client.options();
-            options.timeout = kTargetsTime;
-            options.caller = client.context.gate.with_token(options.caller, *token);
-            return ask(client.context, list, options);
-          });
+  if (!query) return send_error(response, query.error());
+  auto listed = token_of(client).then(
+      [&client, list = query->list](Result<std::string> token) -> kj::Promise<Result<Answer>> {
+        if (!token) return Result<Answer>(fail(std::move(token.error())));
+        CallOptions options = client.options();
+        options.timeout = kTargetsTime;
+        options.caller = client.context.gate.with_token(options.caller, *token);
+        return ask(client.context, list, options);
+      });
   return listed.then([&client, &response, query = *std::move(query)](Result<Answer> answer) mutable {
     if (!answer) {
       // Prometheus keeps its current targets after any status other than 200.
       const unsigned status = status_of(answer.error().code);
-      return send_error(response, client.headers, answer.error(), status < 500 ? status : 503);
+      return send_error(response, answer.error(), status < 500 ? status : 503);
     }
-    kj::HttpHeaders headers(client.headers);
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+    kj::HttpHeaders headers = content_headers("application/json");
     return send_large_response(
         client, response, kj::mv(headers),
         {.rest = generate_targets(std::move(query), std::get<ListedInstances>(*std::move(answer)))});

@@ -3,9 +3,8 @@
 #include <vector>
 
 #include "base/text.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/gateway/etcd_paths.h"
-#include "rpc/http/url.h"
+#include "rpc/http/transport/response.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -122,13 +121,12 @@ std::string list_of_routes() {
   return joined(items, ", ");
 }
 
-kj::Promise<void> serve_index(Client& client, const HttpRequest&, Response& response) {
-  return send_answer(response, client.headers, 200, "text/plain; charset=utf-8",
-                     "Holdfast\n" + list_of_routes() + "\n");
+kj::Promise<void> serve_index(Client&, const HttpRequest&, Response& response) {
+  return send_answer(response, 200, "text/plain; charset=utf-8", "Holdfast\n" + list_of_routes() + "\n");
 }
 
-kj::Promise<void> reject_unknown_path(Client& client, const HttpRequest& request, Response& response) {
-  return send_rejection(response, client.headers, ErrorFormat::kText, 404,
+kj::Promise<void> reject_unknown_path(Client&, const HttpRequest& request, Response& response) {
+  return send_rejection(response, ErrorFormat::kText, 404,
                         "unknown path " + abbreviated(request.path) + "; available: " + list_of_routes());
 }
 
@@ -153,10 +151,6 @@ const Route& find_route(kj::HttpMethod verb, std::string_view path) {
     if (!same_path) same_path = &route;
   }
   return same_path ? *same_path : kUnknownPath;
-}
-
-ErrorFormat error_format_of(std::string_view address) {
-  return find_route(kj::HttpMethod::POST, path_of(normal_address(address))).errors.others;
 }
 
 }  // namespace holdfast::rpc::http

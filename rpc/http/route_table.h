@@ -63,7 +63,4 @@ struct Route {
 /// path gets a route that responds with 404 and has the strictest policies.
 const Route& find_route(kj::HttpMethod verb, std::string_view path);
 
-/// The format of errors for a request target, which may be incomplete or empty.
-ErrorFormat error_format_of(std::string_view address);
-
 }  // namespace holdfast::rpc::http

@@ -28,6 +28,7 @@ EDGES = {
     "rpc/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
     "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
     "rpc/http": {"base", "schema", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
+    "rpc/http/transport": {"base", "net", "node/lifetime.h", "tls/sha256.h"},
     "rpc/dns": {"base", "registry"},
     "rpc/consul": {"base", "net", "state", "config", "registry"},
     "rpc/consul/filter": {"base", "registry/catalog/records.h"},
@@ -49,6 +50,7 @@ OWN_MODULE = {
     "rpc": r"rpc/((reads|events|auth|catalog|probes|methods|stages)/)?[^/]+$",  # knows no protocol
     "rpc/etcd": r"rpc/((etcd|reads|events|auth|methods)/)?[^/]+$|rpc/etcd/api/",
     "rpc/http": r"rpc/(?!consul/)",  # rpc/consul links to rpc/http
+    "rpc/http/transport": r"rpc/http/transport/",  # independent of the endpoints and the call layer
     "rpc/dns": r"rpc/((dns|methods)/)?[^/]+$",
     "rpc/consul/filter": r"rpc/consul/(filter/|record_values.h)",
 }

@@ -30,6 +30,8 @@ class Rules(unittest.TestCase):
                            ("node/a.cc", "#include <sqlite3.h>"), ("cli/a.cc", '#include "base/result.h"'),
                            ("storage/a.cc", '#include "state/machine.h"'), ("client/session/a.h", '#include "net/connect.h"'),
                            ("client/session/a.h", '#include "client/calls/call.h"'), ("rpc/http/a.cc", '#include "rpc/consul/api.h"'),
+                           *(("rpc/http/transport/a.cc", f'#include "{header}"')
+                             for header in ("rpc/http/routes.h", "rpc/call.h", "rpc/etcd/method.h", "node/node.h", "schema/error.h")),
                            ("rpc/a.h", '#include "rpc/capnp/server.h"'), ("rpc/a.cc", '#include "schema/api.capnp.h"'),
                            ("rpc/a.cc", '#include "net/connect.h"'), ("rpc/a.cc", "#include <kj/async.h>"),
                            ("state/operations/put.h", '#include "schema/command.capnp.h"'), ("raft/a.cc", "#include <spdlog/spdlog.h>")]:

@@ -5,8 +5,7 @@
 
 #include "base/json_string.h"
 #include "base/limits.h"
-#include "rpc/http/answer.h"
-#include "rpc/http/stream_response.h"
+#include "rpc/http/transport/response.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -72,29 +71,27 @@ std::string error_text(const etcd::Status& status) {
   return text + R"(,"code":)" + std::to_string(static_cast<int>(status.code)) + R"(,"details":[]})";
 }
 
-kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table, const char* allowed_origin) {
-  kj::HttpHeaders headers(table);
-  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-  if (allowed_origin == nullptr) return headers;
-  headers.add("Access-Control-Allow-Origin", allowed_origin);
-  if (std::string_view(allowed_origin) != "*") headers.add("Vary", "Origin");
+kj::HttpHeaders gateway_headers(const Client& client) {
+  kj::HttpHeaders headers = content_headers("application/json");
+  if (client.allowed_origin == nullptr) return headers;
+  headers.add("Access-Control-Allow-Origin", client.allowed_origin);
+  if (std::string_view(client.allowed_origin) != "*") headers.add("Vary", "Origin");
   headers.add("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
   headers.add("Access-Control-Allow-Headers", "accept, content-type, authorization");
   return headers;
 }
 
 EtcdExchange::EtcdExchange(Client& client, std::shared_ptr<const Caller> caller, const etcd::Method& method,
-                           const char* allowed_origin, kj::HttpService::Response& response)
+                           Response& response)
     : client_(client),
       caller_(std::move(caller)),
       method_(method),
-      allowed_origin_(allowed_origin),
       response_(response),
       counted_(client.context, method) {}
 
 kj::Promise<void> EtcdExchange::run(kj::AsyncInputStream& body) {
   if (method_.lasts()) {
-    gone_ = client_.gone.addBranch().then([this] { leave(); }).eagerlyEvaluate(nullptr);
+    gone_ = client_.channel.when_closing().then([this] { leave(); }).eagerlyEvaluate(nullptr);
   }
   if (!method_.streams_requests) {
     return read_request(body).then([this] { return write(); });
@@ -108,7 +105,7 @@ kj::Promise<void> EtcdExchange::run(kj::AsyncInputStream& body) {
 }
 
 void EtcdExchange::leave() {
-  if (client_.is_stopping) return end(etcd::refusals::kStopped.status());
+  if (client_.channel.is_stopping()) return end(etcd::refusals::kStopped.status());
   // An answer that waited for others, and has not begun to leave, is for nobody.
   if (method_.may_wait && out_ == nullptr) status_.reset();
   end({etcd::Code::kCancelled, "the caller has closed the connection"});
@@ -116,7 +113,7 @@ void EtcdExchange::leave() {
 
 void EtcdExchange::begin(const google::protobuf::Message* request) {
   if (status_) return;
-  if (method_.lasts()) client_.start_waiting();
+  if (method_.lasts()) client_.channel.start_waiting();
   work_ = method_.begin(
       {.context = client_.context, .caller = caller_, .is_encrypted = client_.access.is_encrypted}, *this,
       request);
@@ -322,9 +319,9 @@ kj::Promise<void> EtcdExchange::write() {
   if (out_ == nullptr) {
     const bool is_whole = !method_.streams_answers && !keys_;
     if (is_whole && status_->is_ok() && work_) work_->delivered();
-    kj::HttpHeaders headers = gateway_headers(client_.headers, allowed_origin_);
+    kj::HttpHeaders headers = gateway_headers(client_);
     if (method_.streams_answers && http_status_ == 200) {
-      out_ = start_stream(client_, response_, kj::mv(headers));
+      out_ = start_stream(client_.channel, response_, kj::mv(headers));
     } else {
       out_ = response_.send(http_status_, reason_phrase(http_status_), headers,
                             is_whole ? kj::Maybe<std::uint64_t>(leaving_.size()) : nullptr);

@@ -21,9 +21,8 @@ namespace holdfast::rpc::http {
 /// {"result":{..}}, and a last one {"error":{..}} if it failed; its request may have several objects.
 class EtcdExchange final : private etcd::Responder {
  public:
-  /// `allowed_origin`: see gateway_headers().
   EtcdExchange(Client& client, std::shared_ptr<const Caller> caller, const etcd::Method& method,
-               const char* allowed_origin, kj::HttpService::Response& response);
+               Response& response);
   ~EtcdExchange() = default;
   KJ_DISALLOW_COPY(EtcdExchange);
 
@@ -69,19 +68,18 @@ class EtcdExchange final : private etcd::Responder {
   Client& client_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
   const etcd::Method& method_;
-  const char* const allowed_origin_;
-  kj::HttpService::Response& response_;
+  Response& response_;
   etcd::CountedCall counted_;
 
   std::string request_;   // as it comes
   JsonObjects requests_;  // if they are streamed
-  net::BufferCharge requests_charge_{client_.accounts.requests};
+  net::BufferCharge requests_charge_{client_.channel.accounts.requests};
 
   std::string answer_;  // that waits
   std::optional<Keys> keys_;
   std::optional<PacedOutput> backlog_;  // of a watch stream; follows answer_
   EventShare event_;                    // in backlog_
-  net::BufferCharge response_charge_{client_.accounts.responses};
+  net::BufferCharge response_charge_{client_.channel.accounts.responses};
   bool has_answered_ = false;
   std::optional<etcd::Status> status_;  // the call is over
   unsigned http_status_ = 200;
@@ -98,8 +96,7 @@ class EtcdExchange final : private etcd::Responder {
 /// etcd's words for an error: {"error":..,"message":..,"code":..,"details":[]}.
 std::string error_text(const etcd::Status& status);
 unsigned http_status(etcd::Code code);
-/// The content type, and the CORS headers unless `allowed_origin` is null. `allowed_origin` outlives the
-/// result.
-kj::HttpHeaders gateway_headers(const kj::HttpHeaderTable& table, const char* allowed_origin);
+/// The content type, and the CORS headers if the client's origin is allowed.
+kj::HttpHeaders gateway_headers(const Client& client);
 
 }  // namespace holdfast::rpc::http

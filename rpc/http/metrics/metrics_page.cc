@@ -1,7 +1,7 @@
 #include "rpc/capnp/api_call.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/metrics/metrics.h"
+#include "rpc/http/transport/response.h"
 
 namespace holdfast::rpc::http {
 
@@ -9,14 +9,13 @@ kj::Promise<void> serve_metrics(Client& client, const HttpRequest& /*request*/, 
   return ask(client.context, ReadMetrics{}, client.options())
       .then([&client, &response](const Result<rpc::Answer>& admitted) {
         if (!admitted) {
-          return send_rejection(response, client.headers, ErrorFormat::kText, 403, admitted.error().message);
+          return send_rejection(response, ErrorFormat::kText, 403, admitted.error().message);
         }
         Metrics metrics;
         add_etcd_metrics(client.context, metrics);
         add_holdfast_metrics(client.context, metrics);
         add_process_metrics(metrics);
-        return send_answer(response, client.headers, 200, "text/plain; version=0.0.4; charset=utf-8",
-                           metrics.text());
+        return send_answer(response, 200, "text/plain; version=0.0.4; charset=utf-8", metrics.text());
       });
 }
 

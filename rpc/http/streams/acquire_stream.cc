@@ -32,7 +32,7 @@ class PositionReporter {
     changed_ = kj::mv(changed.fulfiller);
     position_.on_change(lifetime_.guard([this] { changed_->fulfill(); }));
     return report()
-        .then([this] { return request_.client.timer.afterDelay(pause_at(reported_)); })
+        .then([this] { return request_.client.channel.timer.afterDelay(pause_at(reported_)); })
         .then([changed = kj::mv(changed.promise)]() mutable { return kj::mv(changed); })
         .then([this] { return wait_for_turn(); })
         .then([this] { return run(); });
@@ -81,7 +81,7 @@ std::shared_ptr<EncodedEvent> last_event(const Result<Answer>& answer) {
 
 kj::Promise<void> run_acquire(const StreamRequest& request, const AcquireLock& acquire) {
   const CallOptions options = request.options(/*lasts=*/false);
-  auto stopped = request.client.gone.addBranch().then([]() -> Result<Answer> {
+  auto stopped = request.client.channel.when_closing().then([]() -> Result<Answer> {
     return fail(
         Errc::kUnknown,
         "this member is stopping, and the request may still be queued; repeat or cancel it on another "

@@ -54,7 +54,7 @@ class LocksWatch {
 
  private:
   kj::Promise<Error> run_after(kj::Duration pause) {
-    return request_.client.timer.afterDelay(pause).then([this] { return run(); });
+    return request_.client.channel.timer.afterDelay(pause).then([this] { return run(); });
   }
 
   kj::Promise<void> report(Answer answer) {

@@ -37,10 +37,10 @@ Result<std::uint32_t> heartbeat_of(auto params) {
 
 /// Starts the response, then the sources, which `run` returns a promise for.
 template <typename Events>
-kj::Promise<void> respond_with(Client& client, kj::HttpService::Response& response, auto params,
-                               std::size_t sources, auto run) {
+kj::Promise<void> respond_with(Client& client, Response& response, auto params, std::size_t sources,
+                               auto run) {
   const auto heartbeat_ms = heartbeat_of(params);
-  if (!heartbeat_ms) return send_error(response, client.headers, heartbeat_ms.error());
+  if (!heartbeat_ms) return send_error(response, heartbeat_ms.error());
   auto stream = kj::heap<EventStream>(client, sources);
   const milliseconds interval =
       stream->enable_heartbeats(milliseconds(*heartbeat_ms), milliseconds(client.max_heartbeat_ms));
@@ -57,23 +57,22 @@ kj::Promise<void> respond_with(Client& client, kj::HttpService::Response& respon
 }
 
 kj::Promise<void> serve_watch(Client& client, schema::Streams::WatchParams::Reader params,
-                              kj::HttpService::Response& response) {
+                              Response& response) {
   const auto watches = params.getWatches();
-  if (auto valid = validate_watches(watches); !valid)
-    return send_error(response, client.headers, valid.error());
+  if (auto valid = validate_watches(watches); !valid) return send_error(response, valid.error());
   return respond_with<schema::Streams::WatchEvents>(
              client, response, params, watches.size(),
              [watches](const StreamRequest& request) { return run_watches(request, watches); })
-      .exclusiveJoin(client.gone.addBranch());
+      .exclusiveJoin(client.channel.when_closing());
 }
 
 kj::Promise<void> serve_acquire(Client& client, schema::Streams::AcquireParams::Reader params,
-                                kj::HttpService::Response& response) {
+                                Response& response) {
   const AcquireLock acquire{read_lock_request<lock::Acquire>(params.getAcquire())};
-  if (auto valid = acquire.validate(); !valid) return send_error(response, client.headers, valid.error());
+  if (auto valid = acquire.validate(); !valid) return send_error(response, valid.error());
   // A member that stops still writes the last event.
-  auto disconnected = client.gone.addBranch().then([&client]() -> kj::Promise<void> {
-    if (client.is_stopping) return kj::NEVER_DONE;
+  auto disconnected = client.channel.when_closing().then([&client]() -> kj::Promise<void> {
+    if (client.channel.is_stopping()) return kj::NEVER_DONE;
     return kj::READY_NOW;
   });
   return respond_with<schema::Streams::AcquireEvents>(
@@ -92,10 +91,10 @@ CallOptions StreamRequest::options(bool lasts) const {
 }
 
 kj::Promise<void> serve_stream(Client& client, const NativeMethod& method, std::string_view body,
-                               const std::string& token, kj::HttpService::Response& response) {
+                               const std::string& token, Response& response) {
   auto message = kj::heap<capnp::MallocMessageBuilder>(kRequestWords);
   auto params = message->initRoot<capnp::DynamicStruct>(method.method.getParamType());
-  if (auto read = read_json(body, params); !read) return send_error(response, client.headers, read.error());
+  if (auto read = read_json(body, params); !read) return send_error(response, read.error());
   if (!token.empty())
     params.get("call").as<capnp::DynamicStruct>().as<schema::Call>().setToken(as_text(token));
   auto served = method.method.getProto().getName() == "watch"

@@ -13,6 +13,6 @@ namespace holdfast::rpc::http {
 
 /// Serves a method of schema/streams.capnp. `body` and `token` are read before the function returns.
 kj::Promise<void> serve_stream(Client& client, const NativeMethod& method, std::string_view body,
-                               const std::string& token, kj::HttpService::Response& response);
+                               const std::string& token, Response& response);
 
 }  // namespace holdfast::rpc::http

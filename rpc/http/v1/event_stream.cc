@@ -5,7 +5,7 @@
 #include "base/json_string.h"
 #include "base/limits.h"
 #include "net/kj_time.h"
-#include "rpc/http/stream_response.h"
+#include "rpc/http/transport/response.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/methods/page.h"
 
@@ -46,7 +46,7 @@ EventStream::EventStream(const Client& client, std::size_t sources)
                  text_ += piece;
                  wake_writer();
                }),
-      charge_(client.accounts.responses),
+      charge_(client.channel.accounts.responses),
       cluster_(context_.cluster_monitor, connection_, [this] {
         if (is_leader_event_due()) wake_writer();
       }) {
@@ -60,14 +60,14 @@ milliseconds EventStream::enable_heartbeats(milliseconds requested, milliseconds
   return heartbeat_;
 }
 
-kj::Promise<void> EventStream::respond(Client& client, kj::HttpService::Response& response,
+kj::Promise<void> EventStream::respond(Client& client, Response& response,
                                        capnp::DynamicStruct::Reader started) {
   has_started_ = true;
   text_ = event_head("started");
   write_json(started, text_);
   text_ += "\n\n";
-  auto out = start_stream(client, response, "text/event-stream");
-  auto written = write_to(*out, client.timer);
+  auto out = start_stream(client.channel, response, content_headers("text/event-stream"));
+  auto written = write_to(*out, client.channel.timer);
   return written.attach(kj::mv(out));
 }
 

@@ -41,8 +41,7 @@ class EventStream {
 
   /// Sends the response, with `started` as the data of the first event. Without heartbeats, a
   /// silent stream contains only occasional comments. Requires: `client` and this object outlive the promise.
-  kj::Promise<void> respond(Client& client, kj::HttpService::Response& response,
-                            capnp::DynamicStruct::Reader started);
+  kj::Promise<void> respond(Client& client, Response& response, capnp::DynamicStruct::Reader started);
 
   /// Sends the event's parameters as its data, and resolves when they were written. An empty `name` selects
   /// the name of the event's method. An `id` becomes the first field. Requires: respond() was called.

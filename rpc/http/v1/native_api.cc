@@ -4,12 +4,12 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/login.h"
-#include "rpc/http/request_body.h"
-#include "rpc/http/static_files.h"
 #include "rpc/http/streams/stream_methods.h"
+#include "rpc/http/transport/request.h"
+#include "rpc/http/transport/response.h"
+#include "rpc/http/transport/static_files.h"
 #include "rpc/http/v1/native_call.h"
 #include "rpc/http/v1/native_events.h"
 #include "rpc/http/v1/native_methods.h"
@@ -63,17 +63,16 @@ kj::Promise<void> serve_with_body(Client& client, const HttpRequest& request, st
   const NativeMethod& method = *find_native_method(request.path);
   if (const auto admitted = admit_request(client, method, request.path, body); !admitted) {
     const auto retry_after = client.context.overload.retry_after(client.context.loop.now());
-    return send_overloaded(response, client.headers, admitted.error(), retry_after);
+    return send_overloaded(response, admitted.error(), retry_after);
   }
   client.max_heartbeat_ms = request.path.ends_with("/watch") ? read_max_heartbeat_ms(request.headers) : 0;
-  if (const auto token = token_without_login(client, request.credentials)) {
+  if (const auto token = token_without_login(client)) {
     return serve_with_token(client, method, body, *token, response);
   }
-  return token_of(client, request.credentials)
-      .then([&client, &method, body, &response](Result<std::string> token) {
-        if (!token) return send_error(response, client.headers, token.error());
-        return serve_with_token(client, method, body, *token, response);
-      });
+  return token_of(client).then([&client, &method, body, &response](Result<std::string> token) {
+    if (!token) return send_error(response, token.error());
+    return serve_with_token(client, method, body, *token, response);
+  });
 }
 
 const StaticFiles& native_documents() {
@@ -95,7 +94,7 @@ kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request
   auto read = read_body(request.body, *body, max_body_bytes(client));
   return read
       .then([&client, &request, &response, &text = *body](bool is_complete) {
-        if (!is_complete) return send_error(response, client.headers, body_too_large(max_body_bytes(client)));
+        if (!is_complete) return send_error(response, body_too_large(max_body_bytes(client)));
         // A waiting request keeps its body, and the buffer of a chunked body is much larger than the body.
         if (text.size() < kBodyPieceBytes) text.shrink_to_fit();
         return serve_with_body(client, request, text, response);
@@ -103,14 +102,14 @@ kj::Promise<void> serve_native_method(Client& client, const HttpRequest& request
       .attach(kj::mv(body));
 }
 
-kj::Promise<void> serve_native_document(Client& client, const HttpRequest& request, Response& response) {
-  return native_documents().serve(request, response, kj::HttpHeaders(client.headers));
+kj::Promise<void> serve_native_document(Client& /*client*/, const HttpRequest& request, Response& response) {
+  return native_documents().serve(request, response, kj::HttpHeaders(header_table()));
 }
 
-kj::Promise<void> reject_native_method(Client& client, const HttpRequest& request, Response& response) {
+kj::Promise<void> reject_native_method(Client& /*client*/, const HttpRequest& request, Response& response) {
   const char* const hint =
       is_consul_path(request.path) ? "; Consul's API accepts GET, PUT and DELETE" : "; GET /v1/ lists them";
-  return send_rejection(response, client.headers, ErrorFormat::kCoded, 404,
+  return send_rejection(response, ErrorFormat::kCoded, 404,
                         "there is no method at " + abbreviated(request.path) + hint);
 }
 

@@ -33,10 +33,8 @@ kj::Promise<void> copy_backup(const Backup& backup, std::uint64_t offset, kj::As
 }
 
 /// The response has a Content-Length, so that the client can detect a truncated file.
-kj::Promise<void> send_backup(const Client& client, std::shared_ptr<const Backup> backup,
-                              Response& response) {
-  kj::HttpHeaders headers(client.headers);
-  headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/octet-stream");
+kj::Promise<void> send_backup(std::shared_ptr<const Backup> backup, Response& response) {
+  kj::HttpHeaders headers = content_headers("application/octet-stream");
   headers.add("Content-Disposition",
               kj::str("attachment; filename=\"holdfast-", backup->file().revision.value(), ".backup\""));
   auto out = response.send(200, "OK", headers, backup->file().size);
@@ -50,9 +48,9 @@ kj::Promise<void> serve_backup(Client& client, schema::Cluster::BackupParams::Re
                                Response& response) {
   const CallOptions options = client.options(params.getCall());
   return ask(client.context, MakeBackup{params.getSerializable()}, options)
-      .then([&client, &response](Result<Answer> answer) {
-        if (!answer) return send_error(response, client.headers, answer.error());
-        return send_backup(client, std::get<std::shared_ptr<const Backup>>(*std::move(answer)), response);
+      .then([&response](Result<Answer> answer) {
+        if (!answer) return send_error(response, answer.error());
+        return send_backup(std::get<std::shared_ptr<const Backup>>(*std::move(answer)), response);
       });
 }
 

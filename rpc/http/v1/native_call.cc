@@ -9,8 +9,8 @@
 #include "rpc/call.h"
 #include "rpc/capnp/api_call.h"
 #include "rpc/capnp/pacing_queue.h"
-#include "rpc/http/answer.h"
 #include "rpc/http/large_response.h"
+#include "rpc/http/transport/response.h"
 #include "rpc/http/v1/native_backup.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/response_budget.h"
@@ -83,7 +83,7 @@ struct NativeResponder {
     if (!answer) {
       // A method without an outcome reports its errors as it does to a Cap'n Proto client.
       if (method.outcome == nullptr) return send_exception(exception_of(answer.error()));
-      return send_error(response, client.headers, answer.error());
+      return send_error(response, answer.error());
     }
     const capnp::MessageSize size = method.api->answer_size(*answer);
     return is_worth_delaying(*answer, size) ? encode_when_idle(std::move(answer), size)
@@ -91,7 +91,7 @@ struct NativeResponder {
   }
 
   kj::Promise<void> send_exception(const kj::Exception& exception) const {
-    return send_error(response, client.headers, error_of(exception));
+    return send_error(response, error_of(exception));
   }
 
  private:
@@ -111,8 +111,8 @@ struct NativeResponder {
     const auto failure = kj::runCatchingExceptions(
         [&] { encoder = kj::heap<AnswerEncoder>(method, request_body, answer, size); });
     KJ_IF_MAYBE (exception, failure) return send_exception(*exception);
-    if (!client.is_polling) return send(kj::mv(encoder));
-    auto charge = kj::heap<net::BufferCharge>(client.accounts.responses);
+    if (!client.channel.is_polling) return send(kj::mv(encoder));
+    auto charge = kj::heap<net::BufferCharge>(client.channel.accounts.responses);
     charge->set(encoder->message_bytes());
     auto turn = client.context.pacing->polls.wait().attach(kj::mv(charge));
     return turn.then([*this, encoder = kj::mv(encoder)]() mutable { return send(kj::mv(encoder)); });
@@ -122,10 +122,9 @@ struct NativeResponder {
     std::string text;
     text.reserve(kTypicalResponseBytes);
     if (encoder->write(text, kSmallResponseBytes)) {
-      return send_answer(response, client.headers, 200, "application/json", std::move(text));
+      return send_answer(response, 200, "application/json", std::move(text));
     }
-    kj::HttpHeaders headers(client.headers);
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+    kj::HttpHeaders headers = content_headers("application/json");
     LargeBody body{.start = std::move(text), .source_bytes = encoder->message_bytes(), .is_buffered = true};
     body.rest = [encoder = kj::mv(encoder)](std::string& out) mutable {
       return encoder->write(out, kOutputSliceBytes);
@@ -139,7 +138,7 @@ class NativeCall final : public Call {
  public:
   NativeCall(kj::PromiseFulfiller<kj::Promise<void>>& fulfiller, const NativeResponder& responder,
              Request&& request, const CallOptions& options)
-      : Call(responder.client.context, std::move(request), options, &responder.client.connection->writes),
+      : Call(responder.client.context, std::move(request), options, &responder.client.writes),
         fulfiller_(fulfiller),
         responder_(responder) {
     // In KJ 1.x, an exception that leaves an adapter's constructor aborts the process.
@@ -170,16 +169,16 @@ kj::Promise<void> serve_call(Client& client, const NativeMethod& method, std::st
   auto root = message.getRoot<capnp::AnyPointer>();
   auto params = method.params_layout->init(root);
   if (const auto read = read_json(body, *method.params_layout, params); !read) {
-    return send_error(response, client.headers, read.error());
+    return send_error(response, read.error());
   }
   if (!token.empty() && method.call != nullptr)
     method.call->in(params).getAs<schema::Call>().setToken(as_text(token));
 
-  client.is_polling = method.is_long_poll(params.asReader());
-  if (client.is_polling || method.may_queue_for_lock(params.asReader())) {
+  client.channel.is_polling = method.is_long_poll(params.asReader());
+  if (client.channel.is_polling || method.may_queue_for_lock(params.asReader())) {
     const Result<void> allowed = client.check_wait_limit();
-    if (!allowed) return send_error(response, client.headers, allowed.error());
-    client.start_waiting();
+    if (!allowed) return send_error(response, allowed.error());
+    client.channel.start_waiting();
   }
   if (method.answer == NativeMethod::Answer::kFile) {
     return serve_backup(client, params.asReader().as<schema::Cluster::BackupParams>(), response);

@@ -74,16 +74,18 @@ kj::Promise<void> stream_feed(Client& client, Response& response, std::unique_pt
                          return kj::NEVER_DONE;
                        });
                      });
-  return written.exclusiveJoin(kj::mv(running)).exclusiveJoin(client.gone.addBranch()).attach(kj::mv(stream));
+  return written.exclusiveJoin(kj::mv(running))
+      .exclusiveJoin(client.channel.when_closing())
+      .attach(kj::mv(stream));
 }
 
 }  // namespace
 
 kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std::string_view body,
-                                const std::string& token, kj::HttpService::Response& response) {
+                                const std::string& token, Response& response) {
   capnp::MallocMessageBuilder message(kWatchMessageWords);
   auto params = message.initRoot<capnp::DynamicStruct>(method.method.getParamType());
-  if (auto read = read_json(body, params); !read) return send_error(response, client.headers, read.error());
+  if (auto read = read_json(body, params); !read) return send_error(response, read.error());
   const auto request = params.asReader();
   const auto call = request.get("call").as<schema::Call>();
   CallOptions options = read_options(call);
@@ -98,7 +100,7 @@ kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std:
           : open_feed(client.context, read_service_watch(request.as<schema::Registry::WatchParams>()),
                       options);
   return opened.then([&client, &response, watcher](OpenedFeed feed) {
-    if (!feed) return send_error(response, client.headers, feed.error());
+    if (!feed) return send_error(response, feed.error());
     return stream_feed(client, response, *std::move(feed), watcher);
   });
 }

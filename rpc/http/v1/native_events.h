@@ -15,6 +15,6 @@ namespace holdfast::rpc::http {
 /// events are named after the methods of its watcher. `body` and `token` are read before the function
 /// returns.
 kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std::string_view body,
-                                const std::string& token, kj::HttpService::Response& response);
+                                const std::string& token, Response& response);
 
 }  // namespace holdfast::rpc::http

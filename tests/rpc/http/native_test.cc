@@ -5,6 +5,8 @@
 #include <set>
 
 #include "rpc/http/routes.h"
+#include "rpc/http/transport/channel.h"
+#include "rpc/http/transport/request.h"
 #include "rpc/http/v1/native_methods.h"
 #include "schema/streams.capnp.h"
 #include "tests/catch.h"
@@ -23,20 +25,53 @@ struct Answered {
   std::string message() const { return json().at("error").at("message"); }
 };
 
+/// A transport without a socket, which passes the requests of a kj::HttpClient to a member's routes.
+class DirectChannel final : public kj::HttpService, private rpc::http::Channel {
+ public:
+  DirectChannel(Cluster& cluster, rpc::ServiceContext& context)
+      : rpc::http::Channel(cluster.loop.timer(), {}), routes_(context, {}, context.admit({"127.0.0.1:1"})) {}
+
+  kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& /*headers*/,
+                            kj::AsyncInputStream& body, Response& response) override {
+    auto direct = kj::heap<DirectRequest>(timer, url, body, routes_);
+    direct->verb = verb;
+    auto served = routes_.serve(*this, *direct, response);
+    return served.attach(kj::mv(direct));
+  }
+  void close() { notify_closing(); }
+
+ private:
+  class DirectRequest final : public rpc::http::HttpRequest {
+   public:
+    DirectRequest(kj::Timer& timer_in, kj::StringPtr url, kj::AsyncInputStream& content,
+                  const rpc::http::Routes& routes)
+        : HttpRequest(timer_in), content_(content) {
+      finish_head(url.cStr(), routes);
+    }
+
+   private:
+    void send_continue() override {}
+    kj::Promise<std::size_t> read_content(void* buffer, std::size_t least, std::size_t most) override {
+      return content_.tryRead(buffer, least, most);
+    }
+    kj::Maybe<std::uint64_t> tryGetLength() override { return content_.tryGetLength(); }
+
+    kj::AsyncInputStream& content_;
+  };
+
+  rpc::http::Routes routes_;
+};
+
 /// One caller of a member's /v1/.
 class Http {
  public:
   explicit Http(Cluster& cluster, Member& member)
-      : cluster_(cluster),
-        caller_{member.server->context(), cluster.loop.timer(), table_,
-                member.server->context().admit({"127.0.0.1:1"}),
-                kj::refcounted<rpc::ClientConnection>(member.server->context(),
-                                                      member.server->context().admit({"127.0.0.1:1"}),
-                                                      rpc::Protocol::kHttp)} {}
+      : cluster_(cluster), channel_(cluster, member.server->context()) {}
 
   kj::Promise<kj::HttpClient::Response> send(kj::HttpMethod verb, const std::string& path,
                                              const std::string& body) {
-    auto request = client_->request(verb, path.c_str(), kj::HttpHeaders(table_), body.size());
+    auto request =
+        client_->request(verb, path.c_str(), kj::HttpHeaders(rpc::http::header_table()), body.size());
     if (body.empty()) return kj::mv(request.response);
     auto text = kj::heap<std::string>(body);
     // A request may be refused before all of it was read.
@@ -68,14 +103,12 @@ class Http {
     REQUIRE(answered.code() == "invalid_argument");
     return answered.message();
   }
-  void leave() { caller_.gone.fire(); }
+  void leave() { channel_.close(); }
 
  private:
   Cluster& cluster_;
-  const kj::HttpHeaderTable& table_ = rpc::http::Routes::headers();
-  rpc::http::Client caller_;
-  rpc::http::Routes routes_{caller_};
-  kj::Own<kj::HttpClient> client_ = kj::newHttpClient(routes_);
+  DirectChannel channel_;
+  kj::Own<kj::HttpClient> client_ = kj::newHttpClient(channel_);
 };
 
 /// The server-sent events of a response.

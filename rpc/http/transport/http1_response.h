@@ -4,18 +4,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include "rpc/http/http1_request.h"
-#include "rpc/http/io_stream.h"
+#include "rpc/http/transport/http1_request.h"
+#include "rpc/http/transport/io_stream.h"
 
 namespace holdfast::rpc::http {
 
-struct Client;
-
 /// Writes an HTTP/1.1 response into the output buffer of a connection. Outlives the handler's promise.
-class Http1Response final : public kj::HttpService::Response, private kj::AsyncOutputStream {
+class Http1Response final : public Response, private kj::AsyncOutputStream {
  public:
-  Http1Response(IoStream& stream, const Http1Request& request, const Client& client)
-      : stream_(stream), request_(request), client_(client) {}
+  Http1Response(IoStream& stream, const Http1Request& request, const Service& service)
+      : stream_(stream), request_(request), service_(service) {}
   KJ_DISALLOW_COPY(Http1Response);
 
   /// Makes this the last response of the connection.
@@ -42,7 +40,7 @@ class Http1Response final : public kj::HttpService::Response, private kj::AsyncO
 
   IoStream& stream_;
   const Http1Request& request_;
-  const Client& client_;
+  const Service& service_;
   std::optional<std::uint64_t> remaining_bytes_ = 0;  // unset for a chunked body
   bool has_started_ = false;
   bool has_body_ = false;

@@ -12,29 +12,27 @@
 #include "net/served_connection.h"
 #include "net/socket.h"
 #include "node/lifetime.h"
-#include "rpc/http/client.h"
-#include "rpc/http/io_stream.h"
-#include "rpc/http/origin.h"
-#include "rpc/http/request_framing.h"
-#include "rpc/http/routes.h"
-#include "rpc/service_context.h"
+#include "rpc/http/transport/channel.h"
+#include "rpc/http/transport/io_stream.h"
+#include "rpc/http/transport/request_framing.h"
+#include "rpc/http/transport/service.h"
 
 namespace holdfast::rpc::http {
 
-/// An HTTP/1.1 connection. Reads one request at a time and passes the request to the routes.
+/// An HTTP/1.1 connection. Reads one request at a time and passes the request to a service.
 ///
 ///     kIdle -> kReadingHead -> kServing -> [kFlushing] -> kDiscardingBody -> kIdle
 ///
 /// Every state can lead to kClosed. Thread: the loop's.
-class HttpConnection final : public net::ServedConnection,
-                             private IoStream::Reader,
-                             private kj::TaskSet::ErrorHandler {
+class Http1Connection final : public net::ServedConnection,
+                              private Channel,
+                              private IoStream::Reader,
+                              private kj::TaskSet::ErrorHandler {
  public:
-  /// `closed` runs once, when the connection has closed, and may destroy this object. `context` and `loop`
-  /// outlive the connection.
-  HttpConnection(net::EventLoop& loop, ServiceContext& context, net::Socket socket, const Access& access,
-                 const std::shared_ptr<const Caller>& caller, Callback<void()> closed);
-  ~HttpConnection() noexcept override;
+  /// `closed` runs once, when the connection has closed, and may destroy this object.
+  Http1Connection(net::EventLoop& loop, net::Socket socket, std::unique_ptr<Service> service,
+                  Callback<void()> closed);
+  ~Http1Connection() noexcept override;
 
   std::uint64_t received() const override { return stream_.reads(); }
   bool owes_answers() const override;
@@ -54,6 +52,8 @@ class HttpConnection final : public net::ServedConnection,
   };
   struct Exchange;
 
+  void close_after_response() override;
+  IoStream* http1_stream() override { return &stream_; }
   void input_changed() override;
   void input_ended(const std::optional<Error>& why) override;
   void taskFailed(kj::Exception&& exception) override;
@@ -79,9 +79,8 @@ class HttpConnection final : public net::ServedConnection,
 
   net::EventLoop& loop_;
   Callback<void()> closed_;
+  const std::unique_ptr<Service> service_;
   IoStream stream_;
-  Client client_;
-  Routes routes_{client_};
 
   State state_ = State::kReadingHead;
   bool is_grace_extended_ = false;

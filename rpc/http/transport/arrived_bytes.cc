@@ -1,4 +1,4 @@
-#include "rpc/http/arrived_bytes.h"
+#include "rpc/http/transport/arrived_bytes.h"
 
 #include <kj/debug.h>
 

@@ -1,4 +1,4 @@
-#include "rpc/http/websocket_framing.h"
+#include "rpc/http/transport/websocket_framing.h"
 
 namespace holdfast::rpc::http {
 namespace {

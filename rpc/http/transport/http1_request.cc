@@ -1,27 +1,22 @@
-#include "rpc/http/http1_request.h"
+#include "rpc/http/transport/http1_request.h"
 
 #include <kj/debug.h>
 #include <utility>
 #include "base/text.h"
 #include "net/buffer_budget.h"
-#include "rpc/http/answer.h"
-#include "rpc/http/gateway/etcd_paths.h"
-#include "rpc/http/header_budget.h"
-#include "rpc/http/routes.h"
-#include "rpc/http/url.h"
 
 namespace holdfast::rpc::http {
 
-Http1Request::Http1Request(IoStream& stream, std::size_t head_bytes)
-    : stream_(stream),
+Http1Request::Http1Request(IoStream& stream, std::size_t head_bytes, kj::Timer& timer)
+    : HttpRequest(timer),
+      stream_(stream),
       head_(stream.input().substr(0, head_bytes)),
-      target_(request_target(head_)),
-      headers_(Routes::headers()) {
+      target_(request_target(head_)) {
   stream_.consume(head_bytes);
   stream_.release_request();
 }
 
-std::optional<Http1Request::Rejection> Http1Request::parse() {
+std::optional<Http1Request::Rejection> Http1Request::parse(const Service& service) {
   if (!HeaderBudget::allows(head_)) {
     return Rejection{kLargeHeaders, std::string(kHeadersTooLarge)};
   }
@@ -32,22 +27,22 @@ std::optional<Http1Request::Rejection> Http1Request::parse() {
   // KJ ignores the rest of the line, so "DELETE /v1/kv/my key" would delete the key "my".
   const bool has_space_in_target = version.find_first_of(" \t") != std::string_view::npos;
   const std::size_t empty_line_bytes = head.ends_with("\r\n") ? 2 : 1;
-  const auto parsed = headers_.tryParseRequest({head_.data(), head_.size() - empty_line_bytes});
+  const auto parsed = headers.tryParseRequest({head_.data(), head_.size() - empty_line_bytes});
   if (parsed.is<kj::HttpHeaders::ProtocolError>()) {
     const auto& error = parsed.get<kj::HttpHeaders::ProtocolError>();
     return Rejection{error.statusCode, error.description.cStr()};
   }
   if (has_space_in_target) return Rejection{400, "the URL contains a space; write it as %20"};
-  line_ = parsed.get<kj::HttpHeaders::Request>();
   const Result<BodyFraming> framing =
-      BodyFraming::from_headers(find_header(headers_, kj::HttpHeaderId::CONTENT_LENGTH),
-                                find_header(headers_, kj::HttpHeaderId::TRANSFER_ENCODING));
+      BodyFraming::from_headers(find_header(headers, kj::HttpHeaderId::CONTENT_LENGTH),
+                                find_header(headers, kj::HttpHeaderId::TRANSFER_ENCODING));
   if (!framing) return Rejection{400, framing.error().message};
   framing_ = *framing;
-  is_last_ = is_http_1_0 || says(headers_, kj::HttpHeaderId::CONNECTION, "close");
-  expects_continue_ = Routes::asks_to_continue(headers_);
-  if (!expects_continue_) take_small_body();
-  is_message_stream_ = !complete_body_ && takes_stream(path_of(normal_address(target_)));
+  is_last_ = is_http_1_0 || has_connection_close(headers);
+  const auto& line = parsed.get<kj::HttpHeaders::Request>();
+  verb = line.method;
+  finish_head({line.url.begin(), line.url.size()}, service);
+  if (!expects_continue()) take_small_body();
   return std::nullopt;
 }
 
@@ -56,7 +51,7 @@ void Http1Request::take_small_body() {
   std::string_view input = stream_.input();
   const std::optional<std::uint64_t> bytes = framing_.remaining_bytes();
   if (!bytes || *bytes > input.size() || *bytes >= net::BufferCharge::kUnitBytes) return;
-  unread_ = complete_body_.emplace(framing_.take(input, *bytes));
+  unread_ = complete_body.emplace(framing_.take(input, *bytes));
   stream_.consume(*bytes);
   stream_.release_request();
 }
@@ -70,15 +65,10 @@ kj::Maybe<std::uint64_t> Http1Request::tryGetLength() {
   return nullptr;
 }
 
-kj::Promise<std::size_t> Http1Request::tryRead(void* buffer, std::size_t least, std::size_t most) {
-  if (std::exchange(expects_continue_, false)) stream_.write_now({"HTTP/1.1 100 Continue\r\n\r\n"});
-  return continue_read(static_cast<char*>(buffer), least, most, 0);
-}
-
 kj::Promise<std::size_t> Http1Request::continue_read(char* buffer, std::size_t least, std::size_t most,
                                                      std::size_t copied) {
   copied += copy_body(buffer + copied, most - copied);
-  is_reading_body_ = !framing_.is_complete() && !is_message_stream_;
+  is_reading_body_ = !framing_.is_complete() && !is_message_stream();
   if (!is_reading_body_) stream_.release_request();
   if (copied >= least || framing_.is_complete()) return copied;
   if (framing_.is_malformed()) return KJ_EXCEPTION(FAILED, "the chunked encoding of the body is malformed");

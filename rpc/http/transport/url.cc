@@ -1,4 +1,4 @@
-#include "rpc/http/url.h"
+#include "rpc/http/transport/url.h"
 
 #include <kj/encoding.h>
 

@@ -1,4 +1,4 @@
-#include "rpc/http/request_framing.h"
+#include "rpc/http/transport/request_framing.h"
 
 #include <algorithm>
 #include <charconv>

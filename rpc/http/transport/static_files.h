@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "rpc/http/handlers.h"
+#include "rpc/http/transport/request.h"
 
 namespace holdfast::rpc::http {
 

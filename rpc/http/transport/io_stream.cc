@@ -1,4 +1,4 @@
-#include "rpc/http/io_stream.h"
+#include "rpc/http/transport/io_stream.h"
 
 #include <kj/debug.h>
 

@@ -1,14 +1,11 @@
-#include "rpc/http/http_connection.h"
+#include "rpc/http/transport/http1_connection.h"
 
 #include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
-#include "rpc/http/answer.h"
-#include "rpc/http/errors.h"
-#include "rpc/http/http1_request.h"
-#include "rpc/http/http1_response.h"
-#include "rpc/http/route_table.h"
+#include "rpc/http/transport/http1_request.h"
+#include "rpc/http/transport/http1_response.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -21,47 +18,40 @@ constexpr std::chrono::seconds kHeadTime{15};
 constexpr std::chrono::seconds kDiscardTime{1};
 constexpr std::size_t kMaxDiscardedBytes = std::size_t{64} << 10U;
 // How long a request can continue after the client has closed its sending side.
-constexpr milliseconds kPollGrace{kPollAfterEnd / kj::MILLISECONDS};
-constexpr milliseconds kRequestGrace{kAfterEnd / kj::MILLISECONDS};
+constexpr milliseconds kPollGrace{1000};
+constexpr milliseconds kRequestGrace{kTimeAfterClose / kj::MILLISECONDS};
 
 }  // namespace
 
-struct HttpConnection::Exchange {
-  Exchange(IoStream& stream, std::size_t head_bytes, const Client& client)
-      : request(stream, head_bytes), response(stream, request, client) {}
+struct Http1Connection::Exchange {
+  Exchange(IoStream& stream, std::size_t head_bytes, kj::Timer& timer, const Service& service)
+      : request(stream, head_bytes, timer), response(stream, request, service) {}
 
   Http1Request request;
   Http1Response response;
 };
 
-HttpConnection::HttpConnection(net::EventLoop& loop, ServiceContext& context, net::Socket socket,
-                               const Access& access, const std::shared_ptr<const Caller>& caller,
-                               Callback<void()> closed)
-    : loop_(loop),
+Http1Connection::Http1Connection(net::EventLoop& loop, net::Socket socket, std::unique_ptr<Service> service,
+                                 Callback<void()> closed)
+    : Channel(loop.timer(), socket.accounts()),
+      loop_(loop),
       closed_(std::move(closed)),
-      stream_(std::move(socket), *this),
-      client_{context,
-              loop.timer(),
-              Routes::headers(),
-              caller,
-              kj::refcounted<ClientConnection>(context, caller, Protocol::kHttp),
-              access,
-              stream_.accounts()} {
-  client_.http1_stream = &stream_;
+      service_(std::move(service)),
+      stream_(std::move(socket), *this) {
   enter(State::kReadingHead);
 }
 
-HttpConnection::~HttpConnection() noexcept = default;
+Http1Connection::~Http1Connection() noexcept = default;
 
 // --- Requests
 
-void HttpConnection::input_changed() {
+void Http1Connection::input_changed() {
   if (state_ == State::kServing) return exchange_->request.input_changed();
   if (state_ == State::kDiscardingBody) discard_body();
   if (state_ == State::kIdle || state_ == State::kReadingHead) read_head();
 }
 
-void HttpConnection::read_head() {
+void Http1Connection::read_head() {
   // Some clients send an empty line after a body. Ref: RFC 9112, 2.2
   stream_.consume(std::min(stream_.input().size(), stream_.input().find_first_not_of("\r\n")));
   stream_.release_request();
@@ -74,26 +64,23 @@ void HttpConnection::read_head() {
   stream_.read_more();
 }
 
-void HttpConnection::serve(std::size_t head_bytes) {
-  exchange_ = kj::heap<Exchange>(stream_, head_bytes, client_);
+void Http1Connection::serve(std::size_t head_bytes) {
+  exchange_ = kj::heap<Exchange>(stream_, head_bytes, timer, *service_);
   enter(State::kServing);
   Http1Request& request = exchange_->request;
-  if (const auto rejection = request.parse()) return reject(rejection->status, rejection->message);
-  auto served = kj::evalNow([&] {
-    return routes_.serve(request.verb(), request.url(), request.headers(), request, request.complete_body(),
-                         exchange_->response);
-  });
+  if (const auto rejection = request.parse(*service_)) return reject(rejection->status, rejection->message);
+  auto served = kj::evalNow([&] { return service_->serve(*this, request, exchange_->response); });
   tasks_->add(served.then([this] { finish_request(); },
                           [this](const kj::Exception& exception) { fail_request(exception); }));
 }
 
-void HttpConnection::finish_request() {
+void Http1Connection::finish_request() {
   if (!exchange_->response.has_started()) return reject(500, "the request produced no response");
   if (!exchange_->response.finish()) return close();
   unread_body_ = exchange_->request.framing();
   discarded_bytes_ = 0;
   exchange_ = nullptr;
-  client_.is_polling = false;
+  is_polling = false;
   stream_.release_request();
   enter(State::kFlushing);
   const auto resume = [this] {
@@ -104,14 +91,15 @@ void HttpConnection::finish_request() {
   stream_.has_room() ? resume() : tasks_->add(stream_.when_room().then(kj::cp(resume)));
 }
 
-void HttpConnection::fail_request(const kj::Exception& exception) {
+void Http1Connection::fail_request(const kj::Exception& exception) {
   if (exchange_->response.has_started() || exception.getType() == kj::Exception::Type::DISCONNECTED)
     return close();
-  const unsigned status = exchange_->request.framing().is_malformed() ? 400 : routes_.status_of(exception);
-  reject(status, exception.getDescription().cStr());
+  const Http1Request& request = exchange_->request;
+  reject(request.framing().is_malformed() ? 400 : request.failure_status(exception),
+         exception.getDescription().cStr());
 }
 
-void HttpConnection::discard_body() {
+void Http1Connection::discard_body() {
   std::string_view input = stream_.input();
   while (const std::size_t bytes = unread_body_.take(input, input.size()).size()) discarded_bytes_ += bytes;
   stream_.consume(stream_.input().size() - input.size());
@@ -122,17 +110,18 @@ void HttpConnection::discard_body() {
 
 // --- Closing
 
-bool HttpConnection::owes_answers() const {
+bool Http1Connection::owes_answers() const {
   return (state_ == State::kServing && !exchange_->response.is_streaming()) || stream_.unsent() > 0;
 }
 
-void HttpConnection::stop() {
-  client_.is_stopping = true;
-  client_.gone.fire();
-  state_ == State::kServing ? exchange_->response.close_connection() : close();
+void Http1Connection::close_after_response() { exchange_->response.close_connection(); }
+
+void Http1Connection::stop() {
+  notify_stopping();
+  state_ == State::kServing ? close_after_response() : close();
 }
 
-bool HttpConnection::reject_partial_requests(std::size_t /*bytes*/) {
+bool Http1Connection::reject_partial_requests(std::size_t /*bytes*/) {
   if (state_ != State::kServing || !exchange_->request.is_reading_body() || exchange_->response.has_started())
     return false;
   tasks_.reset();
@@ -140,8 +129,8 @@ bool HttpConnection::reject_partial_requests(std::size_t /*bytes*/) {
   return true;
 }
 
-void HttpConnection::input_ended(const std::optional<Error>& why) {
-  client_.gone.fire();
+void Http1Connection::input_ended(const std::optional<Error>& why) {
+  notify_closing();
   if (!why) {
     if (state_ == State::kServing) enter(State::kServing);  // starts the grace period
     return input_changed();
@@ -152,26 +141,26 @@ void HttpConnection::input_ended(const std::optional<Error>& why) {
   report_closed();
 }
 
-void HttpConnection::taskFailed(kj::Exception&& /*exception*/) { report_closed(); }
+void Http1Connection::taskFailed(kj::Exception&& /*exception*/) { report_closed(); }
 
-void HttpConnection::reject(unsigned status, std::string_view message) {
-  exchange_->response.close_connection();
-  const ErrorFormat format = error_format_of(exchange_->request.target());
-  tasks_->add(send_rejection(exchange_->response, client_.headers, format, status, message).then([this] {
+void Http1Connection::reject(unsigned status, std::string_view message) {
+  close_after_response();
+  ErrorResponse error = service_->error_response(exchange_->request.target(), status, message);
+  tasks_->add(send_answer(exchange_->response, error.headers, status, std::move(error.body)).then([this] {
     close();
   }));
 }
 
-void HttpConnection::abort(unsigned status, std::string_view message) {
+void Http1Connection::abort(unsigned status, std::string_view message) {
   const std::string_view target = exchange_ ? exchange_->request.target() : request_target(stream_.input());
-  const std::string body = rejection_body(error_format_of(target), status, message);
+  const std::string body = service_->error_response(target, status, message).body;
   stream_.write_now({"HTTP/1.1 ", std::to_string(status), " ", reason_phrase(status).cStr(),
                      "\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: ",
                      std::to_string(body.size()), "\r\n\r\n", body});
   close();
 }
 
-void HttpConnection::close() {
+void Http1Connection::close() {
   if (state_ == State::kClosed) return;
   enter(State::kClosed);
   exchange_ = nullptr;
@@ -179,7 +168,7 @@ void HttpConnection::close() {
 }
 
 /// The callback may destroy the connection, so it must not run inside a task or a call from the stream.
-void HttpConnection::report_closed() {
+void Http1Connection::report_closed() {
   loop_.post(lifetime_.guard([this] {
     if (closed_) std::exchange(closed_, {})();
   }));
@@ -187,7 +176,7 @@ void HttpConnection::report_closed() {
 
 // --- Time limits
 
-void HttpConnection::enter(State state) {
+void Http1Connection::enter(State state) {
   state_ = state;
   is_grace_extended_ = false;
   switch (state) {
@@ -205,17 +194,17 @@ void HttpConnection::enter(State state) {
   }
 }
 
-void HttpConnection::set_deadline(Instant deadline) {
+void Http1Connection::set_deadline(Instant deadline) {
   deadline_ = deadline;
   if (deadline >= alarm_time_) return;
   alarm_time_ = deadline;
   alarm_.set(deadline, [this] { check_deadline(); });
 }
 
-void HttpConnection::check_deadline() {
+void Http1Connection::check_deadline() {
   alarm_time_ = kNever;
   if (loop_.now() < deadline_) return set_deadline(deadline_);
-  if (state_ == State::kServing && !client_.is_polling && !std::exchange(is_grace_extended_, true)) {
+  if (state_ == State::kServing && !is_polling && !std::exchange(is_grace_extended_, true)) {
     return set_deadline(loop_.now() + (kRequestGrace - kPollGrace));
   }
   tasks_.reset();

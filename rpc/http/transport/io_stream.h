@@ -4,18 +4,17 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/callback.h"
 #include "net/buffer_budget.h"
 #include "net/byte_stream.h"
-#include "rpc/http/arrived_bytes.h"
-
-#include <initializer_list>
-#include <string_view>
-#include "rpc/http/websocket_framing.h"
+#include "rpc/http/transport/arrived_bytes.h"
+#include "rpc/http/transport/websocket_framing.h"
 
 namespace holdfast::rpc::http {
 
@@ -70,9 +69,7 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   /// The invalid frame that ended the input, if any. Requires: upgrade_to_websocket() was called.
   const std::optional<WebSocketClose>& websocket_violation() const { return websocket_->violation(); }
 
-  const net::BufferAccounts& accounts() const { return stream_.accounts(); }
   bool was_refused() const { return stream_.was_refused(); }
-  const Endpoint& remote() const { return stream_.remote(); }
   std::uint64_t reads() const { return reads_; }  ///< that brought something
   std::size_t unsent() const { return outgoing_.size() + stream_.unsent(); }
 

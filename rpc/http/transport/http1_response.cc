@@ -1,4 +1,4 @@
-#include "rpc/http/http1_response.h"
+#include "rpc/http/transport/http1_response.h"
 
 #include <kj/debug.h>
 
@@ -6,8 +6,6 @@
 #include <string_view>
 #include <utility>
 #include "base/text.h"
-#include "rpc/http/answer.h"
-#include "rpc/http/client.h"
 #include "tls/sha256.h"
 
 namespace holdfast::rpc::http {
@@ -40,11 +38,10 @@ kj::Own<kj::AsyncOutputStream> Http1Response::send(unsigned status, kj::StringPt
                                                    const kj::HttpHeaders& headers,
                                                    kj::Maybe<std::uint64_t> length) {
   start_head(status, reason);
-  if (status == 413 || !request_.allows_next_request()) is_last_ = true;
-  if (client_.is_shed || !client_.context.overload.allows_idle_connections()) is_last_ = true;
+  if (status == 413 || !request_.allows_next_request() || !service_.allows_keep_alive()) is_last_ = true;
   if (is_last_) stream_.write_now({"Connection: close\r\n"});
   if (status != 204 && status != 304) {
-    has_body_ = request_.verb() != kj::HttpMethod::HEAD;
+    has_body_ = request_.verb != kj::HttpMethod::HEAD;
     KJ_IF_MAYBE (bytes, length) {
       remaining_bytes_ = *bytes;
       if (has_body_ || *bytes > 0) stream_.write_now({"Content-Length: ", std::to_string(*bytes), "\r\n"});
@@ -58,7 +55,7 @@ kj::Own<kj::AsyncOutputStream> Http1Response::send(unsigned status, kj::StringPt
 }
 
 kj::Own<kj::WebSocket> Http1Response::acceptWebSocket(const kj::HttpHeaders& headers) {
-  const auto key = find_header(request_.headers(), kj::HttpHeaderId::SEC_WEBSOCKET_KEY);
+  const auto key = find_header(request_.headers, kj::HttpHeaderId::SEC_WEBSOCKET_KEY);
   start_head(101, "Switching Protocols");
   stream_.write_now({"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: ",
                      websocket_accept_value(key.value_or("")), "\r\n"});

@@ -1,8 +1,6 @@
-#include "rpc/http/static_files.h"
+#include "rpc/http/transport/static_files.h"
 
 #include <functional>
-
-#include "rpc/http/answer.h"
 
 namespace holdfast::rpc::http {
 

@@ -1,20 +1,16 @@
-#include "rpc/http/http2_request.h"
+#include "rpc/http/transport/http2_request.h"
 
 #include <kj/debug.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cstring>
 #include <utility>
 #include <vector>
 
+#include "base/letter_case.h"
 #include "base/limits.h"
-#include "rpc/http/answer.h"
-#include "rpc/http/gateway/etcd_paths.h"
-#include "rpc/http/header_budget.h"
-#include "rpc/http/route_table.h"
-#include "rpc/http/url.h"
+#include "rpc/http/transport/url.h"
 
 namespace holdfast::rpc::http {
 
@@ -71,13 +67,6 @@ constexpr std::size_t kWriteAhead = 64 * limits::kKiB;
 constexpr kj::Duration kTurnTime = 5 * kj::SECONDS;
 constexpr kj::Duration kWorkTime = 1 * kj::SECONDS;
 
-std::string lower(kj::StringPtr text) {
-  std::string result(text.begin(), text.size());
-  std::transform(result.begin(), result.end(), result.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return result;
-}
-
 bool exceeds_header_budget(const net::HttpHead& head) {
   HeaderBudget budget;
   for (const net::HttpField& field : head.fields()) {
@@ -90,22 +79,15 @@ kj::String copy(std::string_view text) { return kj::heapString(text.data(), text
 
 }  // namespace
 
-Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Stream& stream,
-                           const net::HttpHead& head)
-    : client_{connection.context,
-              connection.timer,
-              connection.headers,
-              connection.caller,
-              kj::addRef(*connection.connection),
-              connection.access,
-              connection.accounts,
-              this},
-      routes_(client_),
+Http2Request::Http2Request(Service& service, kj::Timer& timer_in, const net::BufferAccounts& accounts_in,
+                           AnswerTurns& turns, net::Http2Stream& stream, const net::HttpHead& head)
+    : Channel(timer_in, accounts_in),
+      HttpRequest(timer_in),
+      service_(service),
       turns_(turns),
       stream_(&stream),
-      address_(normal_address(head.find(":path"))),
-      headers_(connection.headers),
-      body_([this](std::size_t bytes) { taken(bytes); }) {
+      target_(normal_address(head.find(":path"))),
+      content_([this](std::size_t bytes) { taken(bytes); }) {
   running_ = kj::evalLater([this, head]() { return run(head); })
                  .catch_([this](const kj::Exception& why) { return fail(why); })
                  .then([this] { end(); })
@@ -115,43 +97,44 @@ Http2Request::Http2Request(Client& connection, AnswerTurns& turns, net::Http2Str
 kj::Promise<void> Http2Request::run(const net::HttpHead& head) {
   is_head_ = head.find(":method") == "HEAD";
   if (head.is_truncated || exceeds_header_budget(head)) {
-    if (error_format_of(address_) == ErrorFormat::kCoded) return reject(kLargeHeaders, kHeadersTooLarge);
-    return send_answer(*this, headers_, kLargeHeaders, "");
+    if (service_.error_response(target_, kLargeHeaders, "").has_code)
+      return reject(kLargeHeaders, kHeadersTooLarge);
+    return send_answer(*this, headers, kLargeHeaders, "");
   }
   const auto invalid = kj::runCatchingExceptions([&] {
     for (const net::HttpField& field : head.fields()) {
-      if (!field.name.starts_with(':')) headers_.add(copy(field.name), copy(field.value));
+      if (!field.name.starts_with(':')) headers.add(copy(field.name), copy(field.value));
     }
     const std::string_view authority = head.find(":authority");
-    if (!authority.empty()) headers_.set(kj::HttpHeaderId::HOST, copy(authority));
+    if (!authority.empty()) headers.set(kj::HttpHeaderId::HOST, copy(authority));
   });
   KJ_IF_MAYBE (why, invalid) return reject(400, why->getDescription().cStr());
-  has_end_ = !takes_stream(path_of(address_));
-  is_held_back_ = Routes::asks_to_continue(headers_);
+  finish_head(target_.c_str(), service_);
   const std::string_view length = head.find("content-length");
   std::uint64_t bytes = 0;
   if (std::from_chars(length.data(), length.data() + length.size(), bytes).ec == std::errc()) length_ = bytes;
 
   const std::string method(head.find(":method"));
-  KJ_IF_MAYBE (verb, kj::tryParseHttpMethod(method.c_str())) {
-    return answer(*verb);
+  KJ_IF_MAYBE (known, kj::tryParseHttpMethod(method.c_str())) {
+    verb = *known;
+    return serve_in_turn();
   }
   return reject(501, "Unrecognized request method.");
 }
 
-kj::Promise<void> Http2Request::answer(kj::HttpMethod verb) {
-  auto late = client_.timer.afterDelay(kTurnTime).then([]() -> kj::Promise<kj::Own<AnswerTurns::Turn>> {
+kj::Promise<void> Http2Request::serve_in_turn() {
+  auto late = timer.afterDelay(kTurnTime).then([]() -> kj::Promise<kj::Own<AnswerTurns::Turn>> {
     return KJ_EXCEPTION(OVERLOADED,
                         "too many requests on this connection are waiting for the client to read a response");
   });
-  return turns_.next().exclusiveJoin(kj::mv(late)).then([this, verb](kj::Own<AnswerTurns::Turn> turn) {
+  return turns_.next().exclusiveJoin(kj::mv(late)).then([this](kj::Own<AnswerTurns::Turn> turn) {
     turn_ = kj::mv(turn);
-    patience_ = client_.timer.afterDelay(kWorkTime)
+    patience_ = timer.afterDelay(kWorkTime)
                     .then([this] {
                       if (!has_answered_) turn_ = nullptr;
                     })
                     .eagerlyEvaluate(nullptr);
-    return routes_.request(verb, address_.c_str(), headers_, *this, *this);
+    return service_.serve(*this, *this, *this);
   });
 }
 
@@ -161,12 +144,13 @@ void Http2Request::start_waiting() {
 }
 
 kj::Promise<void> Http2Request::reject(unsigned status, std::string_view why) {
-  return send_rejection(*this, client_.headers, error_format_of(address_), status, why);
+  ErrorResponse error = service_.error_response(target_, status, why);
+  return send_answer(*this, error.headers, status, std::move(error.body));
 }
 
 kj::Promise<void> Http2Request::fail(const kj::Exception& why) {
   if (!has_answered_ && why.getType() != kj::Exception::Type::DISCONNECTED) {
-    return reject(routes_.status_of(why), why.getDescription().cStr());
+    return reject(failure_status(why), why.getDescription().cStr());
   }
   breaks_off_ = true;
   return kj::READY_NOW;
@@ -182,63 +166,59 @@ void Http2Request::end() {
 kj::Maybe<kj::Promise<void>> Http2Request::leave() {
   stream_ = nullptr;
   wait_.reset();
-  client_.gone.fire();
-  if (!is_whole_ || has_ended_ || is_streaming_ || client_.is_polling) return nullptr;
+  notify_closing();
+  if (!is_whole_ || has_ended_ || is_streaming_ || is_polling) return nullptr;
   KJ_IF_MAYBE (room, room_) {
     (*room)->fulfill();
   }
   turn_ = nullptr;
-  return kj::mv(running_).exclusiveJoin(client_.timer.afterDelay(kAfterEnd));
+  return kj::mv(running_).exclusiveJoin(timer.afterDelay(kTimeAfterClose));
 }
 
 // --- The request's body
 
 void Http2Request::received(std::string_view bytes) {
   // What is refused, or answered already, is not read.
-  if (body_.has_ended() || (has_answered_ && has_end_)) return stream_->release(bytes.size());
+  if (content_.has_ended() || (has_answered_ && !is_message_stream())) return stream_->release(bytes.size());
   held_ += bytes.size();
-  body_.add(bytes);
+  content_.add(bytes);
 }
 
 void Http2Request::request_ended() {
   is_whole_ = true;
-  body_.end();
+  content_.end();
 }
 
-/// What has an end counts as held until it is answered: so what a client may have under way is bounded.
+/// An ordinary body counts as held until the response starts, which bounds the requests that a client has in
+/// flight.
 void Http2Request::taken(std::size_t bytes) {
   if (!stream_) return;
-  if (has_end_) return stream_->widen(bytes);
+  if (!is_message_stream()) return stream_->widen(bytes);
   held_ -= bytes;
   stream_->release(bytes);
 }
 
 void Http2Request::refuse() {
-  if (body_.has_ended()) return;
+  if (content_.has_ended()) return;
   running_ = nullptr;
   turn_ = nullptr;
   stream_->release(std::exchange(held_, 0));
-  body_.discard();
-  body_.end();
+  content_.discard();
+  content_.end();
   if (has_answered_) return stream_->reset();
   running_ =
       reject(503, kTooManyPartialRequests).then([this] { end(); }).eagerlyEvaluate([](kj::Exception&&) {});
 }
 
-kj::Promise<std::size_t> Http2Request::tryRead(void* buffer, std::size_t least, std::size_t most) {
-  if (std::exchange(is_held_back_, false) && stream_ && !is_whole_) stream_->send_continue();
-  return body_.read(buffer, least, most);
-}
-
 // --- The answer
 
 kj::Own<kj::AsyncOutputStream> Http2Request::send(unsigned status, kj::StringPtr /*text*/,
-                                                  const kj::HttpHeaders& headers,
+                                                  const kj::HttpHeaders& response_headers,
                                                   kj::Maybe<std::uint64_t> length) {
   KJ_REQUIRE(!std::exchange(has_answered_, true), "a request has one answer");
   std::vector<std::pair<std::string, std::string>> texts{{":status", std::to_string(status)}};
-  headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
-    texts.emplace_back(lower(name), std::string(value.begin(), value.size()));
+  response_headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
+    texts.emplace_back(lower_case(name.cStr()), std::string(value.begin(), value.size()));
   });
   is_streaming_ = length == nullptr;
   KJ_IF_MAYBE (bytes, length) {
@@ -251,8 +231,8 @@ kj::Own<kj::AsyncOutputStream> Http2Request::send(unsigned status, kj::StringPtr
   for (const auto& [name, value] : texts) fields.push_back({name, value});
   if (stream_) {
     stream_->answer(fields, !is_head_ && left_ != 0);
-    if (has_end_) {
-      body_.discard();
+    if (!is_message_stream()) {
+      content_.discard();
       stream_->release(std::exchange(held_, 0));
     }
   }

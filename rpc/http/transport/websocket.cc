@@ -1,4 +1,4 @@
-#include "rpc/http/websocket.h"
+#include "rpc/http/transport/websocket.h"
 
 #include <kj/debug.h>
 
@@ -8,9 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "rpc/http/answer.h"
-#include "rpc/http/io_stream.h"
-#include "rpc/http/websocket_framing.h"
+#include "rpc/http/transport/io_stream.h"
+#include "rpc/http/transport/websocket_framing.h"
 
 namespace holdfast::rpc::http {
 namespace {
@@ -58,11 +57,12 @@ class LineMessages final : public kj::AsyncOutputStream {
 /// Presents an open WebSocket to a service as a request body and a response.
 class WebSocketSession final : private kj::AsyncInputStream, private Response {
  public:
-  WebSocketSession(Client& client, kj::Own<kj::WebSocket> socket, WebSocketBody body,
-                   WebSocketService service)
-      : client_(client),
-        stream_(*client.http1_stream),
+  WebSocketSession(Channel& channel, kj::Own<kj::WebSocket> socket, std::size_t max_message_bytes,
+                   WebSocketBody body, WebSocketService service)
+      : channel_(channel),
+        stream_(*channel.http1_stream()),
         socket_(kj::mv(socket)),
+        max_message_bytes_(max_message_bytes),
         body_(body),
         service_(kj::mv(service)) {}
   ~WebSocketSession() = default;
@@ -83,7 +83,7 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
     if (body_ == WebSocketBody::kFirstMessage) ready = receive().exclusiveJoin(limit_first_message());
     return ready.then([this] { return service_(*this, *this); }).then([this] {
       if (is_in_message_) stream_.write_now({websocket_header(Opcode::kContinuation, true, 0)});
-      return client_.is_stopping ? going_away() : WebSocketClose{};
+      return channel_.is_stopping() ? going_away() : WebSocketClose{};
     });
   }
 
@@ -98,11 +98,11 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
   }
 
   kj::Promise<void> limit_first_message() {
-    auto stopped = client_.gone.addBranch().then([this]() -> kj::Promise<void> {
-      if (client_.is_stopping) return interrupt(going_away());
+    auto stopped = channel_.when_closing().then([this]() -> kj::Promise<void> {
+      if (channel_.is_stopping()) return interrupt(going_away());
       return kj::NEVER_DONE;  // receive() reports the disconnect
     });
-    auto late = client_.timer.afterDelay(kFirstMessageTime).then([this] {
+    auto late = channel_.timer.afterDelay(kFirstMessageTime).then([this] {
       return interrupt({WebSocketClose::kPolicyViolation, "send the request within 60 s of the handshake"});
     });
     return stopped.exclusiveJoin(kj::mv(late));
@@ -113,7 +113,7 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
     message_ = nullptr;
     stream_.release_request();
     // WebSocketFraming enforces the exact limit.
-    const std::size_t limit = max_body_bytes(client_) + kMaxControlFrameBytes + 1;
+    const std::size_t limit = max_message_bytes_ + kMaxControlFrameBytes + 1;
     return kj::evalNow([this, limit] { return socket_->receive(limit); })
         .then([this](kj::WebSocket::Message message) { return received(kj::mv(message)); },
               [this](const kj::Exception&) {
@@ -176,9 +176,10 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
     KJ_UNIMPLEMENTED("the connection is already a WebSocket");
   }
 
-  Client& client_;
+  Channel& channel_;
   IoStream& stream_;
   kj::Own<kj::WebSocket> socket_;
+  const std::size_t max_message_bytes_;
   const WebSocketBody body_;
   WebSocketService service_;
   kj::Own<kj::PromiseFulfiller<WebSocketClose>> interrupt_;
@@ -191,36 +192,31 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
   kj::Promise<void> discarding_ = nullptr;
 };
 
-/// Empty if the handshake is valid.
-std::string_view handshake_problem(const Client& client, const HttpRequest& request) {
+}  // namespace
+
+bool is_websocket_handshake(Channel& channel, const HttpRequest& request) {
+  return request.verb == kj::HttpMethod::GET && channel.is_http1() && request.headers.isWebSocket();
+}
+
+std::string_view websocket_handshake_problem(Channel& channel, const HttpRequest& request) {
   if (find_header(request.headers, "Sec-WebSocket-Version") != "13") {
     return "the WebSocket handshake must set Sec-WebSocket-Version to 13";
   }
   if (!find_header(request.headers, "Sec-WebSocket-Key")) {
     return "the WebSocket handshake must set Sec-WebSocket-Key";
   }
-  if (request.body.tryGetLength().orDefault(1) != 0 || !client.http1_stream->can_upgrade()) {
+  if (request.body.tryGetLength().orDefault(1) != 0 || !channel.http1_stream()->can_upgrade()) {
     return "data followed the WebSocket handshake; wait for the response before you send a message";
   }
   return {};
 }
 
-}  // namespace
-
-bool is_websocket_handshake(const Client& client, const HttpRequest& request) {
-  return client.http1_stream != nullptr && request.verb == kj::HttpMethod::GET &&
-         request.headers.isWebSocket();
-}
-
-kj::Promise<void> serve_websocket(Client& client, const HttpRequest& request, Response& response,
-                                  WebSocketBody body, WebSocketService service) {
-  const std::string_view problem = handshake_problem(client, request);
-  if (!problem.empty()) return send_rejection(response, client.headers, ErrorFormat::kText, 400, problem);
-  kj::HttpHeaders headers(client.headers);
-  // A browser fails the connection unless the server selects one of the offered subprotocols.
-  if (subprotocol_token(request.headers)) headers.add("Sec-WebSocket-Protocol", "Bearer");
-  client.http1_stream->upgrade_to_websocket(max_body_bytes(client));
-  auto session = kj::heap<WebSocketSession>(client, response.acceptWebSocket(headers), body, kj::mv(service));
+kj::Promise<void> serve_websocket(Channel& channel, Response& response, const kj::HttpHeaders& headers,
+                                  std::size_t max_message_bytes, WebSocketBody body,
+                                  WebSocketService service) {
+  channel.http1_stream()->upgrade_to_websocket(max_message_bytes);
+  auto session = kj::heap<WebSocketSession>(channel, response.acceptWebSocket(headers), max_message_bytes,
+                                            body, kj::mv(service));
   auto done = session->run();
   return done.attach(kj::mv(session));
 }

@@ -13,9 +13,9 @@
 
 #include "net/buffer_budget.h"
 #include "net/http2/connection.h"
-#include "rpc/http/arrived_bytes.h"
-#include "rpc/http/client.h"
-#include "rpc/http/routes.h"
+#include "rpc/http/transport/arrived_bytes.h"
+#include "rpc/http/transport/channel.h"
+#include "rpc/http/transport/request.h"
 
 namespace holdfast::rpc::http {
 
@@ -60,78 +60,76 @@ class AnswerTurns {
   std::size_t waiting_bytes_ = 0;  // of their bodies
 };
 
-/// One request over HTTP/2 as the routes see it: a body that is read, and an answer that waits while its
-/// client does not take it. Thread: the loop's.
-class Http2Request final : public kj::AsyncInputStream,
-                           public kj::HttpService::Response,
-                           private kj::AsyncOutputStream,
-                           private WaitingRequest {
+/// A stream of an HTTP/2 connection, with its request and its response. Thread: the loop's.
+class Http2Request final : private Channel,
+                           private HttpRequest,
+                           private Response,
+                           private kj::AsyncOutputStream {
  public:
-  /// `connection`: the caller as all its requests have it, but for `gone`. `turns` outlives this.
-  Http2Request(Client& connection, AnswerTurns& turns, net::Http2Stream& stream, const net::HttpHead& head);
-  KJ_DISALLOW_COPY(Http2Request);
+  /// Starts to serve the request. `service` and `turns` outlive this object.
+  Http2Request(Service& service, kj::Timer& timer_in, const net::BufferAccounts& accounts_in,
+               AnswerTurns& turns, net::Http2Stream& stream, const net::HttpHead& head);
 
   // --- For the stream: see net::Http2Exchange
   void received(std::string_view bytes);
   void request_ended();
   std::size_t fill(std::span<char> room, bool& ended);
   void refuse();
-  void stop() {
-    client_.is_stopping = true;
-    client_.gone.fire();
-  }
+  void stop() { notify_stopping(); }
   bool is_streaming() const { return is_streaming_; }
-  /// It has closed. Returns: what is still done for a request that was whole; null if nothing is.
+  /// Called when the stream has closed. Returns: the remaining work, or null if the request is cancelled.
   kj::Maybe<kj::Promise<void>> leave();
 
-  // --- For the routes: kj::AsyncInputStream, kj::HttpService::Response
-  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override;
-  kj::Maybe<std::uint64_t> tryGetLength() override { return length_; }
-  kj::Own<kj::AsyncOutputStream> send(unsigned status, kj::StringPtr text, const kj::HttpHeaders& headers,
-                                      kj::Maybe<std::uint64_t> length) override;
-  kj::Own<kj::WebSocket> acceptWebSocket(const kj::HttpHeaders& headers) override;
-
  private:
-  // --- The answer's body: kj::AsyncOutputStream
+  // --- HttpRequest
+  void send_continue() override {
+    if (stream_ && !is_whole_) stream_->send_continue();
+  }
+  kj::Promise<std::size_t> read_content(void* buffer, std::size_t least, std::size_t most) override {
+    return content_.read(buffer, least, most);
+  }
+  kj::Maybe<std::uint64_t> tryGetLength() override { return length_; }
+
+  // --- Response and its body
+  kj::Own<kj::AsyncOutputStream> send(unsigned status, kj::StringPtr text,
+                                      const kj::HttpHeaders& response_headers,
+                                      kj::Maybe<std::uint64_t> length) override;
+  kj::Own<kj::WebSocket> acceptWebSocket(const kj::HttpHeaders&) override;
   kj::Promise<void> write(const void* buffer, std::size_t size) override;
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
   kj::Promise<void> whenWriteDisconnected() override { return kj::NEVER_DONE; }
 
-  // --- WaitingRequest
+  // --- Channel
   Result<void> check_wait_limit() const override { return turns_.check_wait_limit(); }
   void start_waiting() override;
 
   kj::Promise<void> reject(unsigned status, std::string_view why);
   kj::Promise<void> run(const net::HttpHead& head);
-  kj::Promise<void> answer(kj::HttpMethod verb);
+  kj::Promise<void> serve_in_turn();
   kj::Promise<void> fail(const kj::Exception& why);
   void end();
-  /// The routes have read so many bytes of the body.
+  /// The service has read this many bytes of the body.
   void taken(std::size_t bytes);
   kj::Promise<void> when_room();
 
-  Client client_;
-  Routes routes_;
+  Service& service_;
   AnswerTurns& turns_;
   net::Http2Stream* stream_;  // null: it has closed
 
-  const std::string address_;
-  kj::HttpHeaders headers_;
-  ArrivedBytes body_;
+  const std::string target_;
+  ArrivedBytes content_;
   kj::Maybe<std::uint64_t> length_;  // of the body, if that was said
   std::size_t held_ = 0;             // bytes of it
-  bool has_end_ = true;              // it has one of its own
   bool is_whole_ = false;
-  bool is_held_back_ = false;  // the client waits to be told that the body may come
 
   bool is_head_ = false;               // only the answer's head is wanted
   bool has_answered_ = false;          // or begun with it
   bool is_streaming_ = false;          // the answer has no length
-  bool has_ended_ = false;             // the routes are done
-  bool breaks_off_ = false;            // what they wrote is not all
+  bool has_ended_ = false;             // the service is done
+  bool breaks_off_ = false;            // the response is incomplete
   std::optional<std::uint64_t> left_;  // bytes of the answer that are still to be written
   std::string outgoing_;
-  net::BufferCharge outgoing_charge_{client_.accounts.responses};
+  net::BufferCharge outgoing_charge_{accounts.responses};
   std::size_t sent_ = 0;                                 // bytes of it
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> room_;  // for the write that waits
 

@@ -6,13 +6,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include "rpc/http/io_stream.h"
-#include "rpc/http/request_framing.h"
+#include "rpc/http/transport/io_stream.h"
+#include "rpc/http/transport/request.h"
+#include "rpc/http/transport/request_framing.h"
 
 namespace holdfast::rpc::http {
 
-/// An HTTP/1.1 request: its parsed head, and its body as a stream. The connection outlives the request.
-class Http1Request final : public kj::AsyncInputStream {
+/// An HTTP/1.1 request. The connection outlives the request.
+class Http1Request final : public HttpRequest {
  public:
   struct Rejection {
     unsigned status;
@@ -20,23 +21,17 @@ class Http1Request final : public kj::AsyncInputStream {
   };
 
   /// Takes the first `head_bytes` of the connection's input.
-  Http1Request(IoStream& stream, std::size_t head_bytes);
-  KJ_DISALLOW_COPY(Http1Request);
+  Http1Request(IoStream& stream, std::size_t head_bytes, kj::Timer& timer);
 
   /// Parses the head. After a rejection, the start of the next request is unknown.
-  std::optional<Rejection> parse();
+  std::optional<Rejection> parse(const Service& service);
 
   /// Also available after a rejection.
   std::string_view target() const { return target_; }
-  kj::HttpMethod verb() const { return line_.method; }
-  kj::StringPtr url() const { return line_.url; }
-  const kj::HttpHeaders& headers() const { return headers_; }
-  /// Set for a small body that arrived together with the head.
-  const std::optional<std::string>& complete_body() const { return complete_body_; }
 
   /// False if the client wants the connection closed, or if it is unknown whether the client will send the
   /// body.
-  bool allows_next_request() const { return !is_last_ && !expects_continue_; }
+  bool allows_next_request() const { return !is_last_ && !expects_continue(); }
   /// The handler is waiting for the rest of the body, so the request has had no effect.
   bool is_reading_body() const { return is_reading_body_; }
   /// The state of the part of the body that is still in the connection's input.
@@ -45,11 +40,14 @@ class Http1Request final : public kj::AsyncInputStream {
   /// Resumes a read that waits for input.
   void input_changed();
 
+ private:
+  void send_continue() override { stream_.write_now({"HTTP/1.1 100 Continue\r\n\r\n"}); }
   /// Errors: FAILED if the body is malformed, and DISCONNECTED if the input ends inside the body.
-  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override;
+  kj::Promise<std::size_t> read_content(void* buffer, std::size_t least, std::size_t most) override {
+    return continue_read(static_cast<char*>(buffer), least, most, 0);
+  }
   kj::Maybe<std::uint64_t> tryGetLength() override;
 
- private:
   void take_small_body();
   /// Returns: the number of bytes copied.
   std::size_t copy_body(char* buffer, std::size_t most);
@@ -57,19 +55,14 @@ class Http1Request final : public kj::AsyncInputStream {
                                          std::size_t copied);
 
   IoStream& stream_;
-  std::string head_;  // the next three fields point into it
+  std::string head_;  // `target_` and `headers` point into it
   std::string_view target_;
-  kj::HttpHeaders::Request line_{kj::HttpMethod::GET, ""};
-  kj::HttpHeaders headers_;
 
   BodyFraming framing_;
-  std::optional<std::string> complete_body_;
-  std::string_view unread_;  // of complete_body_
+  std::string_view unread_;  // of `complete_body`
   kj::Own<kj::PromiseFulfiller<void>> reader_;
 
   bool is_last_ = false;
-  bool expects_continue_ = false;
-  bool is_message_stream_ = false;  // the handler charges an incomplete message itself
   bool is_reading_body_ = false;
 };
 
