@@ -55,8 +55,9 @@ class CountedCluster(WithUsers, Faulty):
     counting = False
     as_root = None
 
-    def __init__(self, program, users=False, options=()):
+    def __init__(self, program, users=False, options=(), loop_only=False):
         super().__init__(3, options=options)
+        self.loop_only = loop_only
         self.program = program
         self.dumps = 0
         self.users = users
@@ -101,6 +102,7 @@ class CountedCluster(WithUsers, Faulty):
             return words
         # The long timeouts prevent a second election before the clocks stop.
         return ["valgrind", "--tool=callgrind", f"--callgrind-out-file={self.dir / name}.counts", "--dump-before=getsid",
+                f"--separate-threads={'yes' if self.loop_only else 'no'}",
                 *words, "--election-timeout", "3s" if name == "n1" else "60s", "--heartbeat-interval", "500ms",
                 "--checkpoint-interval", "1h", "--slow", "1m"]
 
@@ -132,10 +134,14 @@ class CountedCluster(WithUsers, Faulty):
             for _ in range(2):  # The second checkpoint writes the keys that the first one has left.
                 self.on_all_members("maintenance/defragment", {})
 
+    def profile(self, name, dump):
+        """The event loop runs on the first thread."""
+        return self.dir / f"{name}.counts.{dump}{'-01' if self.loop_only else ''}"
+
     def instructions(self):
         """Returns the instructions of each member since the previous call."""
         def read_total(name):
-            path = self.dir / f"{name}.counts.{self.dumps}"
+            path = self.profile(name, self.dumps)
             found = eventually(lambda: path.exists() and re.search(rb"\ntotals: (\d+)\n", path.read_bytes()), f"{path} is written", 90)
             return int(found[1])
         lockstep.await_state(self.servers.values(), b"S")
@@ -159,10 +165,10 @@ def count_operation(cluster, leader, operation):
     return figures
 
 
-def run(program, operations, users=False, options=()):
-    """Counts the operations in order on one new cluster."""
+def run(program, operations, **settings):
+    """Counts the operations in order on one new cluster. `settings` are those of CountedCluster."""
     for _ in range(1 + MORE_RUNS):
-        with CountedCluster(program, users=users, options=options) as cluster:
+        with CountedCluster(program, **settings) as cluster:
             before = cluster.elected()
             figures = {}
             for operation in operations:
@@ -255,6 +261,7 @@ def compare(program):
 def main():
     parser = argparse.ArgumentParser(description="Counts the instructions of a put and a get.")
     parser.add_argument("--print", action="store_true", help="count only")
+    parser.add_argument("--loop", nargs="+", choices=TOTALS, metavar="LOAD", help="only print the event loop's counts for these loads")
     parser.add_argument("--renew", action="store_true", help="make what is counted the new baseline")
     parser.add_argument("--skip", metavar="WHY", help="do nothing but say so")
     parser.add_argument("--server", type=pathlib.Path, default=BIN / "holdfastd", metavar="PROGRAM",
@@ -268,6 +275,8 @@ def main():
             raise Cannot("valgrind or readelf is not installed; scripts/deps --tests installs them")
         if arguments.renew:
             return renew(program) or 0
+        if arguments.loop:
+            return print(json.dumps(run(program, arguments.loop, loop_only=True))) or 0
         if arguments.print:
             return print(json.dumps(count(program))) or 0
         return compare(program)

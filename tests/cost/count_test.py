@@ -98,7 +98,7 @@ class Run(unittest.TestCase):
         elections = iter(elections)
 
         class Members:
-            def __init__(self, program, users, options):
+            def __init__(self, program, **settings):
                 self.seen = list(next(elections))
 
             def __enter__(self):
