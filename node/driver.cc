@@ -179,6 +179,17 @@ std::optional<raft::Snapshot> Driver::snapshot_at(Index index) const {
   return raft::Snapshot{index, *term, *core_.membership_at(index)};
 }
 
+std::string Driver::name_of(MemberId member) const {
+  const raft::Member* known = raft::find_member(membership(), member);
+  return known ? known->name : std::string();
+}
+
+std::vector<std::string> Driver::names_of(const std::vector<MemberId>& members) const {
+  std::vector<std::string> found;
+  for (const MemberId member : members) found.push_back(name_of(member));
+  return found;
+}
+
 raft::Membership Driver::everybody(Index applied) const {
   raft::Membership all = core_.membership();
   if (core_.membership_index() <= applied) return all;

@@ -99,14 +99,16 @@ class Driver {
   raft::Role role() const { return core_.role(); }
   Term term() const { return core_.term(); }
   const raft::Membership& membership() const { return core_.membership(); }
+  /// Empty if the membership does not list the member.
+  std::string name_of(MemberId member) const;
   /// In force, or still so as far as what is applied goes: whoever is removed is to hear of it.
   raft::Membership everybody(Index applied) const;
   MembershipIndex membership_index() const {
     return {core_.membership_index(), core_.settled_membership_index()};
   }
   std::vector<raft::FollowerStatus> followers() const { return core_.followers(); }
-  std::vector<MemberId> awaited_founders() const { return core_.awaited_founders(); }
-  std::vector<MemberId> unsurveyed_voters() const { return core_.unsurveyed_voters(); }
+  std::vector<std::string> awaited_founders() const { return names_of(core_.awaited_founders()); }
+  std::vector<std::string> unsurveyed_voters() const { return names_of(core_.unsurveyed_voters()); }
   /// What a checkpoint at that index stands for; nothing if it lies below the log.
   std::optional<raft::Snapshot> snapshot_at(Index index) const;
   std::optional<Term> term_at(Index index) const { return core_.term_at(index); }
@@ -127,6 +129,7 @@ class Driver {
   void apply_slice();
   void post_slice(void (Loop::*later)(Callback<void()>) = &Loop::post);
   bool may_apply_next() const;
+  std::vector<std::string> names_of(const std::vector<MemberId>& members) const;
   /// Returns: true if the next entry takes long and the others have to hear first that it is committed.
   bool announce_long_work();
 

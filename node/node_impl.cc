@@ -11,63 +11,25 @@
 #include "raft/quorum.h"
 #include "state/removals.h"
 
-/// The replica's side of a node: what the log brings. The callers' side is node_calls.cc.
+/// The path of a write: propose(), enqueue(), flush(), the driver and the Raft core, apply(), publish().
 namespace holdfast::node {
 
 namespace {
 
-const char* text_of(raft::Role role) {
-  switch (role) {
-    case raft::Role::kFollower:
-      return "follower";
-    case raft::Role::kPreCandidate:
-      return "pre_candidate";
-    case raft::Role::kCandidate:
-      return "candidate";
-    case raft::Role::kLeader:
-      return "leader";
-  }
-  return "unknown";
-}
-
-/// Whether a follower must finish a checkpoint before it accepts more entries. It never waits for a
-/// checkpoint that would free nothing, or that may itself be waiting for a delete to free disk space.
-bool is_log_full(const Checkpointer& checkpointer, const Driver& driver, const Bounds& bounds,
-                 Index applied) {
-  return checkpointer.backlog() != Checkpointer::Backlog::kNormal && applied > checkpointer.newest() &&
-         driver.log_bytes() > bounds.checkpoint_backlog_bytes &&
-         driver.disk_space() == raft::DiskSpace::kEnough;
-}
-
-// Before commands that were refused or delayed are proposed again.
-constexpr milliseconds kAgain{10};
-
+// Before commands that were rejected or delayed are proposed again.
+constexpr milliseconds kRetryPause{10};
+// A healthy leader on a busy machine may miss this many heartbeats.
+constexpr int kSilentHeartbeats = 3;
+// How long a new cluster's leader waits for an initial member that has not connected, in election timeouts.
+constexpr int kFoundingTimeouts = 5;
 // On a slow and busy machine.
 constexpr std::chrono::microseconds kTimePerRemoval{10};
-
-// Applying that keeps the loop for longer is counted as slow.
+// Applying that blocks the loop for longer is counted as slow.
 constexpr milliseconds kSlowApply{100};
-
-// What takes an entry long enough for those that measure to read the clock.
+// An entry with this many events takes so long that Executor::recent() must be refreshed.
 constexpr std::size_t kManyEvents = 256;
-
-// Enough for members' checkpoints to fall apart within a few of them.
+// Enough to spread the members' checkpoints apart within a few rounds.
 constexpr std::size_t kCheckpointSpreadPercent = 25;
-
-void count(const state::Event& event, Counters& counters) {
-  if (const auto* key = std::get_if<config::Change>(&event)) {
-    return (key->is_put() ? counters.puts : counters.deletes).add();
-  }
-  const auto* const change = std::get_if<lock::Change>(&event);
-  if (std::holds_alternative<registry::Change>(event)) counters.service_changes.add();
-  if (!change) return;
-  if (change->type == lock::ChangeType::kGranted) {
-    counters.locks_granted.add();
-    counters.lock_waits.add(change->lasted);
-  } else if (change->type == lock::ChangeType::kReleased) {
-    counters.lock_holds.add(change->lasted);
-  }
-}
 
 SnapshotSender::Options sender_options(const Options& options) {
   SnapshotSender::Options sender;
@@ -79,6 +41,32 @@ SnapshotSender::Options sender_options(const Options& options) {
   return sender;
 }
 
+/// Whether a follower must finish a checkpoint before it accepts more entries. It never waits for a
+/// checkpoint that would free nothing, or that may itself be waiting for a delete to free disk space.
+bool is_log_full(const Checkpointer& checkpointer, const Driver& driver, const Bounds& bounds,
+                 Index applied) {
+  return checkpointer.backlog() != Checkpointer::Backlog::kNormal && applied > checkpointer.newest() &&
+         driver.log_bytes() > bounds.checkpoint_backlog_bytes &&
+         driver.disk_space() == raft::DiskSpace::kEnough;
+}
+
+/// The leases that an operation ends. They must not be renewed until the operation is decided.
+std::vector<LeaseId> ends_of(const state::Operation& operation) {
+  if (const auto* revoke = std::get_if<state::RevokeLease>(&operation)) return {revoke->lease};
+  if (const auto* end = std::get_if<state::EndLeases>(&operation)) return end->leases;
+  return {};
+}
+
+/// Members of the first release accept only smaller entries.
+Result<void> check_entry(std::size_t bytes, std::uint16_t feature_level) {
+  if (feature_level >= state::level::kSecondRelease || bytes <= limits::kMaxEntryBytesOfFirstRelease)
+    return {};
+  return fail(Errc::kLimitExceeded, "the request needs " + std::to_string(bytes) +
+                                        " bytes in the log, but the limit is " +
+                                        std::to_string(limits::kMaxEntryBytesOfFirstRelease) +
+                                        " until all members run this version");
+}
+
 }  // namespace
 
 Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
@@ -88,16 +76,15 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
       announced_level_(options_.hold_feature_level ? state::held_level(machine->feature_level())
                                                    : options_.feature_level),
       machine_(std::move(machine)),
+      driver_(options_.raft, std::move(restored), {ports.loop, ports.log_store, ports.transport}, *this),
       wall_clock_(
           options_, *machine_, ports.logging,
           [this]() -> const raft::Membership& { return driver_.membership(); },
           [this](MemberId to, raft::ClockReading reading) { driver_.send(to, reading); }),
       proposals_([this](const std::vector<LeaseId>& leases) { ends_decided(leases); }, options_.bounds),
-      memory_(options_.name, options_.bounds.memory, *machine_, ports.logging),
       first_commands_(
           *machine_, proposals_, options_.raft.seed, [this] { return wall_clock_.at(now()); },
           options_.initial_users),
-      keep_alives_(lease_clock_, counters_.leases_renewed),
       duties_(
           *machine_, lease_clock_, cluster_clock_,
           [this]() -> const raft::Membership& { return driver_.membership(); },
@@ -106,10 +93,6 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           },
           options_.history, [this] { return wall_clock_.at(now()); }, options_.busy_until,
           options_.initial_users),
-      founding_wait_(duties_),
-      watches_(*machine_, ports.checkpoint_store, ports.loop, options_.bounds),
-      past_reads_(*machine_, ports.checkpoint_store, ports.loop),
-      driver_(options_.raft, std::move(restored), {ports.loop, ports.log_store, ports.transport}, *this),
       checkpointer_(
           {{options_.checkpoint_interval, options_.checkpoint_after_bytes, kCheckpointSpreadPercent,
             Random(options_.raft.seed).next()},
@@ -120,6 +103,13 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
            options_.bounds.checkpoint_backlog_bytes},
           ports.loop, ports.checkpoint_store, *machine_, driver_, ports.logging,
           [this] { return sender_.needed(); }, [this] { return past_reads_.index().needed(); }),
+      shutdown_(options_.raft.election_timeout, driver_, proposals_, membership_calls_, checkpointer_,
+                [this](const Error& error) {
+                  reads_.fail_all(error);
+                  keep_alives_.fail_all(error);
+                  grants_.fail_all(error);
+                  leader_waiters_.fail_all(error);
+                }),
       sender_(
           sender_options(options_), ports.snapshot_store, ports.logging,
           [this](Index index) { return driver_.snapshot_at(index); },
@@ -127,23 +117,25 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
       receiver_(
           ports.snapshot_store, ports.logging,
           [this](MemberId to, const raft::InstallReply& reply) { driver_.send(to, reply); },
-          [this](const raft::Snapshot& snapshot) { checkpoint_received(snapshot); }) {
+          [this](const raft::Snapshot& snapshot) { snapshot_received(snapshot); }) {
   duties_.member_reached(options_.raft.self, options_.client_endpoint, announced_level_);
 }
 
-void Node::Impl::log_feature_level() {
-  const std::uint16_t level = machine_->feature_level();
-  if (std::exchange(logged_level_, level) == level) return;
-  ports_.logging.write(LogLevel::kInfo, "feature_level", {{"level", level}, {"announced", announced_level_}});
-}
+// --- Inputs from the server ---
 
 void Node::Impl::start() {
   started_ = true;
   contact_.start(now());
-  log_feature_level();
+  reporter_.report_feature_level(machine_->feature_level(), announced_level_);
   checkpointer_.start();
   past_reads_.index().start();
   ports_.transport.set_members(driver_.everybody(machine_->applied()), driver_.membership_index());
+  settle();
+}
+
+void Node::Impl::stop(Callback<void()> done) {
+  shutdown_.begin(now(), std::move(done));
+  if (!started_) return shutdown_.finish();
   settle();
 }
 
@@ -163,14 +155,13 @@ void Node::Impl::on_alarm() {
   leader_waiters_.expire(now());
   watches_.run();
   membership_calls_.expire(now());
-  if (!stopping_) checkpointer_.run_if_due();
+  if (!shutdown_.has_begun()) checkpointer_.run_if_due();
   if (retries_flush()) post_flush();
   check_memory();
-  if (sender_.due() <= now()) look_at_followers();
-  hand_over_for_damage();
-  if (hand_over_again_ <= now()) hand_over_for_space();
-  tell_why_it_waits();
-  if (std::min(handing_over_until_, answering_until_) <= now()) finish_stopping();
+  if (sender_.due() <= now()) run_sender();
+  disk_.run(now());
+  reporter_.report_waiting();
+  if (shutdown_.due() <= now()) shutdown_.finish();
   if (founding_wait_.expire(now())) serve_reads();
   settle();
 }
@@ -190,16 +181,48 @@ void Node::Impl::receive(raft::Message message) {
     }
   }
   if (const auto* digest = std::get_if<raft::StateDigest>(&message.body)) {
-    return digest_received(message.from, *digest);
+    if (comparison_.hear(message.from, *digest))
+      driver_.send(message.from, raft::StateDigest{comparison_.own().index, comparison_.own().digest, true});
+    return check_state();
   }
   if (const auto* append = std::get_if<raft::AppendEntries>(&message.body);
       append && message.term >= term_ &&
       driver_.term_at(append->commit).value_or(message.term) < message.term)
     contact_.leader_is_starting(now());
   driver_.receive(std::move(message));
-  tell_leader();
-  // An acknowledgement may be what a checkpoint was sent for.
-  if (sender_.busy()) look_at_followers();
+  notify_leader_waiters();
+  // An acknowledgement may complete a snapshot transfer.
+  if (sender_.busy()) run_sender();
+  settle();
+}
+
+void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, raft::PeerInfo info,
+                                std::uint16_t feature_level) {
+  directory_.connected(member, client_endpoint);
+  memory_.member_connected(member, info.memory, driver_.membership());
+  duties_.member_reached(member, std::move(client_endpoint), feature_level);
+  driver_.peer_connected(member, std::move(info));
+  sender_.connected(now(), member);
+  wall_clock_.peer_connected(member, feature_level, now());
+  notify_leader_waiters();
+  settle();
+}
+
+void Node::Impl::peer_greeted(raft::PeerInfo info) {
+  driver_.peer_greeted(std::move(info));
+  settle();
+}
+
+void Node::Impl::peer_lost(MemberId member) {
+  directory_.lost(member);
+  duties_.member_lost(member);
+  wall_clock_.peer_lost(member);
+  driver_.peer_lost(member);
+  settle();
+}
+
+void Node::Impl::space_changed(Space space) {
+  disk_.space_changed(space, now());
   settle();
 }
 
@@ -209,75 +232,176 @@ void Node::Impl::report_overload(milliseconds busy) {
   driver_.send(leader, raft::OverloadReport{static_cast<std::uint32_t>(busy.count())});
 }
 
-void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, raft::PeerInfo info,
-                                std::uint16_t feature_level) {
-  reached_[member] = client_endpoint;
-  if (options_.has_moved) moved_endpoints_[member] = client_endpoint;
-  memory_.member_connected(member, info.memory, driver_.membership());
-  duties_.member_reached(member, std::move(client_endpoint), feature_level);
-  driver_.peer_connected(member, std::move(info));
-  sender_.connected(now(), member);
-  wall_clock_.peer_connected(member, feature_level, now());
-  tell_leader();
+// --- Calls of clients ---
+
+void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::Done done) {
+  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (Result<void> valid = state::validate(command.operation); !valid) return done(fail(valid.error()));
+  if (!is_leader()) return done(fail(directory_.not_leader()));
+  if (Result<void> fits = disk_.admit(command); !fits) return done(fail(fits.error()));
+  if (awaits_users() || (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision))) {
+    return done(fail(Errc::kUnavailable, "this new cluster is still initializing; try again"));
+  }
+  Result<void> queued = enqueue(command, deadline_of(timeout), true, done);
+  if (!queued) return done(fail(queued.error()));
   settle();
 }
 
-void Node::Impl::peer_lost(MemberId member) {
-  reached_.erase(member);
-  duties_.member_lost(member);
-  wall_clock_.peer_lost(member);
-  driver_.peer_lost(member);
+void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
+  if (HOLDFAST_SEEDED_BUG(read_without_asking) && is_serving_leader_) return ready({});
+  if (shutdown_.has_begun()) return ready(fail(Shutdown::error()));
+  const bool can_ask = machine_->feature_level() >= state::level::kFollowersRead;
+  if (!is_leader() && (!can_ask || !contact_.leader() || leader_is_silent()))
+    return ready(fail(directory_.not_leader()));
+  reads_.add(deadline_of(timeout), std::move(ready));
+  post_flush();
   settle();
 }
 
-void Node::Impl::role_changed(const raft::RoleChanged& change) {
-  ports_.logging.write(LogLevel::kInfo, "role",
-                       {{"role", text_of(change.role)},
-                        {"term", change.term},
-                        {"leader", name_of(change.leader)},
-                        {"index", driver_.status().last}});
-  bool led = role_ == raft::Role::kLeader;
-  bool leads = change.role == raft::Role::kLeader;
-  if (led && (!leads || change.term != term_)) stop_leading();
-  role_ = change.role;
-  term_ = change.term;
-  if (change.leader && change.leader != last_leader_) {
-    last_leader_ = change.leader;
-    counters_.leader_changes.add();
+void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
+                            KeepAlives::Done done) {
+  const Instant deadline = deadline_of(timeout);
+  if (HOLDFAST_SEEDED_BUG(keepalive_before_the_no_op) && is_leader() && !is_serving_leader_) {
+    lease_clock_.start(machine_->leases(), now());
+    return keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time()), deadline, now(),
+                              std::move(done));
   }
-  contact_.leader_changed(change.leader, now());
-  if (leads) contact_.leader_is_starting(now());
-  tell_leader();
-  if (stopping_ && led && !leads) {
-    ports_.loop.post(lifetime_.guard([this] { answer_the_last(); }));
-  }
-}
-
-void Node::Impl::leadership_confirmed(std::uint64_t id, Index read_index) {
-  reads_.confirmed(now(), id, read_index);
-  serve_reads();
+  const std::size_t weight = leases.size();
+  auto ready = [this, leases = std::move(leases), claims = std::move(claims), deadline,
+                done = std::move(done)](Result<void> confirmed) mutable {
+    if (!confirmed) return done(fail(confirmed.error()));
+    keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time()), deadline, now(),
+                       std::move(done));
+  };
+  if (HOLDFAST_SEEDED_BUG(keepalive_without_asking) && is_serving_leader_) return ready({});
+  if (shutdown_.has_begun()) return ready(fail(Shutdown::error()));
+  if (!is_leader()) return ready(fail(directory_.not_leader()));
+  reads_.add_deferrable(deadline, weight, std::move(ready));
   if (reads_.can_ask(now())) post_flush();
+  settle();
 }
 
-bool Node::Impl::may_read() const {
-  // Of a backup's state nothing is promised before its numbers have gone on from those of the cluster it is
-  // of.
-  if (machine_->backup_made() != 0 && !HOLDFAST_SEEDED_BUG(read_the_state_of_a_backup)) return false;
-  if (is_founding() || awaits_users()) return false;
-  return is_serving_leader_ || role_ != raft::Role::kLeader || HOLDFAST_SEEDED_BUG(read_before_the_no_op);
+void Node::Impl::when_leader_known(Duration timeout, LeaderWaiters::Done done) {
+  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  leader_waiters_.add(deadline_of(timeout), std::move(done));
+  notify_leader_waiters();
+  settle();
 }
 
-void Node::Impl::serve_reads() {
-  if (!may_read()) return;
-  if (const std::optional<Instant> asked_at = reads_.applied(machine_->applied()))
-    contact_.caught_up(*asked_at);
+void Node::Impl::change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
+                                   std::string user) {
+  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (!is_leader()) return done(fail(directory_.not_leader()));
+  const Instant deadline = deadline_of(timeout);
+  Result<raft::Accepted> accepted = driver_.change_membership(std::move(target));
+  if (accepted) timeline_.membership_requested(std::move(user));
+  if (!accepted) {
+    done(fail(accepted.error()));
+  } else if (driver_.membership().is_joint() || machine_->applied() < accepted->first) {
+    membership_calls_.changing(*accepted, deadline, std::move(done));
+  } else {
+    done(accepted->first);  // a cluster of one has committed it already
+  }
+  settle();
 }
 
-Instant Node::Impl::next_probe() const {
-  const Instant idle_since = reads_.idle_since();
-  if (idle_since == kNever || !contact_.leader() || stopping_) return kNever;
-  return idle_since + contact_.probe_interval();
+void Node::Impl::transfer_leadership(MemberId to, Duration timeout, MembershipCalls::Transferred done) {
+  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (!is_leader()) return done(fail(directory_.not_leader()));
+  if (to == options_.raft.self) return done({});
+  if (membership_calls_.is_transferring()) {
+    return done(
+        fail(Errc::kChangeInProgress, "a leadership transfer is already in progress; wait for it to finish"));
+  }
+  Result<void> begun = driver_.transfer_leadership(to);
+  if (!begun) {
+    done(fail(begun.error()));
+  } else {
+    membership_calls_.transferring(to, driver_.name_of(to), deadline_of(timeout), std::move(done));
+  }
+  settle();
 }
+
+void Node::Impl::write_checkpoint(Callback<void()> durable) {
+  if (shutdown_.has_begun()) return;
+  checkpointer_.write(std::move(durable));
+  settle();
+}
+
+// --- Into the log ---
+
+void Node::Impl::propose_duty(state::Operation operation, Callback<void()> settled) {
+  const auto* const end = std::get_if<state::EndLeases>(&operation);
+  Proposals::Done done = [this, ends = end ? end->leases.size() : 0,
+                          settled = std::move(settled)](const state::Reply& reply) mutable {
+    if (reply) counters_.leases_expired.add(ends);
+    // Without a pause, the loop would spin until the log has capacity again.
+    if (!reply && reply.error().code == Errc::kOverloaded) duties_.pause_until(now() + kRetryPause);
+    settled();
+  };
+  state::Command command{{}, {}, std::move(operation)};
+  const Result<void> queued = enqueue(command, kNever, false, done);
+  INVARIANT(queued, "what a leader proposes itself is bounded in batches that fit an entry");
+}
+
+/// Stamps, encodes and queues the command. `done` is moved from only on success.
+Result<void> Node::Impl::enqueue(state::Command& command, Instant deadline, bool bounded,
+                                 Proposals::Done& done) {
+  const state::Operation& operation = command.operation;
+  if (auto allowed = state::check_level(state::level_of(operation), machine_->feature_level()); !allowed) {
+    return allowed;
+  }
+  std::vector<LeaseId> ends = ends_of(operation);
+  first_commands_.queued(operation);
+  command.time = cluster_time();
+  command.wall_time = wall_time();
+  Result<Blob> entry = state::encode(command);
+  if (!entry) return fail(entry.error());
+  if (Result<void> fits = check_entry(entry->size(), machine_->feature_level()); !fits) return fits;
+  std::size_t growth_bytes = 0;
+  if (bounded) {
+    if (Result<void> room = proposals_.has_room(entry->size()); !room) return room;
+    const bool is_stalled = checkpointer_.backlog() == Checkpointer::Backlog::kStalled;
+    const Result<std::size_t> admitted = memory_.admit(command, proposals_.growth_bytes(), is_stalled);
+    if (!admitted) return fail(admitted.error());
+    growth_bytes = *admitted;
+  }
+  // Otherwise start_leading() reports them.
+  if (is_serving_leader_) {
+    for (LeaseId lease : ends) lease_clock_.end_proposed(lease);
+  }
+  proposals_.add(std::move(*entry), deadline, std::move(ends), std::move(done), bounded, growth_bytes);
+  post_flush();
+  return {};
+}
+
+void Node::Impl::post_flush() {
+  if (flush_posted_) return;
+  flush_posted_ = true;
+  ports_.loop.post(lifetime_.guard([this] {
+    flush_posted_ = false;
+    flush();
+    settle();
+  }));
+}
+
+/// Passes the commands of one turn of the loop to the core as one batch, and likewise the reads.
+void Node::Impl::flush() {
+  // A fast writer can outrun the checkpoints. A delay slows it down without failing any request.
+  flush_delayed_ = proposals_.any_waiting() && checkpointer_.backlog() == Checkpointer::Backlog::kFull;
+  if (is_serving_leader_ && !flush_delayed_ && (proposals_.any_waiting() || first_commands_.pressing())) {
+    first_commands_.add(cluster_time());
+    driver_.propose(proposals_.take_waiting());
+  }
+  if (reads_.can_ask(now())) driver_.confirm_leadership(reads_.ask(now()));
+}
+
+void Node::Impl::proposals_refused(const Error& why) {
+  // The core does not know the leader's name.
+  proposals_.refused(why.code == Errc::kNotLeader ? directory_.not_leader() : why);
+}
+
+// --- From the log into the state machine ---
 
 Duration Node::Impl::time_to_apply(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommand || halted_) return Duration(0);
@@ -289,65 +413,56 @@ Duration Node::Impl::time_to_apply(const raft::Entry& entry) {
 
 void Node::Impl::apply(const raft::Entry& entry) {
   if (halted_) return;
-  state::Reply reply = state::Done{};
-  const bool passed_over = HOLDFAST_SEEDED_BUG(pass_over_a_command_at_one_member) &&
-                           options_.raft.self == MemberId(2) && entry.index.value() % 50 == 0;
-  if (entry.kind == raft::EntryKind::kCommand && !passed_over) {
-    const Revision before = machine_->revision();
-    const bool was_backup = machine_->backup_made() != 0;
-    const std::size_t leases = machine_->leases().all().size();
-    const std::uint64_t rights = machine_->auth().revision();
-    state::Applied applied = machine_->apply(entry.index, entry.payload);
-    if (applied.not_understood) return stop_applying(*applied.not_understood);
-    const std::size_t leases_left = machine_->leases().all().size();
-    if (leases_left < leases) counters_.leases_ended.add(leases - leases_left);
-    if (leases_left > leases) counters_.leases_granted.add(leases_left - leases);
-    if (was_backup && machine_->backup_made() == 0) {
-      watches_.replaced(before);
-      changes_.reset();
-    }
-    if (machine_->auth().revision() != rights) watches_.wake_all();
-    if (applied.compare) compare_state(entry.index);
-    log_feature_level();
-    reply = reply_to(std::move(applied));
-  } else {
-    if (entry.membership) {
-      machine_->apply_membership(entry.index, raft::all_members(*entry.membership));
-    } else {
-      machine_->skip(entry.index);
-    }
+  state::Applied applied = apply_to_machine(entry);
+  if (applied.not_understood) return outdated(*applied.not_understood);
+  if (applied.compare) send_digest(entry.index);
+  reporter_.report_feature_level(machine_->feature_level(), announced_level_);
+  if (!applied.events.empty()) publish(applied.events);
+  if (is_serving_leader_ && applied.fresh && applied.reply) {
+    if (const auto* granted = std::get_if<state::LeaseGranted>(&*applied.reply))
+      lease_clock_.granted(granted->lease, granted->ttl, now());
   }
   if (duties_.is_in_long_work()) duties_.long_work_ended(now());
   checkpointer_.applied(entry);
-  proposals_.resolve(entry.index, entry.term, std::move(reply));
+  proposals_.resolve(entry.index, entry.term, std::move(applied.reply));
   membership_calls_.applied(entry);
   if (entry.membership) {
     ports_.transport.set_members(driver_.everybody(entry.index), driver_.membership_index());
-    duties_.membership_changed();  // whoever was removed and added again is forgotten by now
+    duties_.membership_changed();  // a member that was removed and added again must be announced again
     timeline_.membership_changed();
   }
-  // The first entry of its own term is the no-op: all that earlier leaders committed is applied now.
+  // The first entry of a leader's term is its no-op, so all entries of earlier leaders are now applied.
   if (!is_serving_leader_ && role_ == raft::Role::kLeader && entry.term == term_) start_leading();
 }
 
-void Node::Impl::stop_applying(const Error& not_understood) {
-  halted_ = true;
-  ports_.logging.write(LogLevel::kError, "outdated",
-                       {{"error", not_understood.message},
-                        {"index", machine_->applied().next()},
-                        {"feature_level", options_.feature_level}});
-  INVARIANT(options_.outdated, "a member that cannot go on has somebody who ends it");
-  options_.outdated(not_understood);
+state::Applied Node::Impl::apply_to_machine(const raft::Entry& entry) {
+  const bool passed_over = HOLDFAST_SEEDED_BUG(pass_over_a_command_at_one_member) &&
+                           options_.raft.self == MemberId(2) && entry.index.value() % 50 == 0;
+  if (entry.kind == raft::EntryKind::kCommand && !passed_over) return apply_command(entry);
+  if (entry.membership) {
+    machine_->apply_membership(entry.index, raft::all_members(*entry.membership));
+  } else {
+    machine_->skip(entry.index);
+  }
+  return {};
 }
 
-state::Reply Node::Impl::reply_to(state::Applied applied) {
-  if (!applied.events.empty()) publish(applied.events);
-  if (is_serving_leader_ && applied.fresh && applied.reply) {
-    if (const auto* granted = std::get_if<state::LeaseGranted>(&*applied.reply)) {
-      lease_clock_.granted(granted->lease, granted->ttl, now());
-    }
+/// Also handles the effects that no event reports.
+state::Applied Node::Impl::apply_command(const raft::Entry& entry) {
+  const Revision before = machine_->revision();
+  const bool was_backup = machine_->backup_made() != 0;
+  const std::size_t leases = machine_->leases().all().size();
+  const std::uint64_t rights = machine_->auth().revision();
+  state::Applied applied = machine_->apply(entry.index, entry.payload);
+  const std::size_t leases_left = machine_->leases().all().size();
+  if (leases_left < leases) counters_.leases_ended.add(leases - leases_left);
+  if (leases_left > leases) counters_.leases_granted.add(leases_left - leases);
+  if (was_backup && machine_->backup_made() == 0) {
+    watches_.replaced(before);
+    changes_.reset();
   }
-  return std::move(applied.reply);
+  if (machine_->auth().revision() != rights) watches_.wake_all();
+  return applied;
 }
 
 void Node::Impl::publish(const std::vector<state::Event>& events) {
@@ -355,7 +470,7 @@ void Node::Impl::publish(const std::vector<state::Event>& events) {
   changes_.on_events(events);
   if (events.size() >= kManyEvents) static_cast<void>(now());
   for (const state::Event& event : events) {
-    count(event, counters_);
+    reporter_.count(event);
     if (const auto* const edit = std::get_if<catalog::Change>(&event);
         edit != nullptr && edit->ended_session && lease_clock_.counting() &&
         !HOLDFAST_SEEDED_BUG(invalidated_session_is_renewed)) {
@@ -382,13 +497,6 @@ void Node::Impl::publish(const std::vector<state::Event>& events) {
   }
 }
 
-void Node::Impl::slice_applied(Instant begun) {
-  serve_reads();
-  tell_leader();
-  settle();
-  if (ports_.loop.recent() - begun > kSlowApply) counters_.slow_applies.add();
-}
-
 void Node::Impl::ends_decided(const std::vector<LeaseId>& leases) {
   if (!lease_clock_.counting()) return;
   for (LeaseId lease : leases) {
@@ -400,56 +508,55 @@ void Node::Impl::ends_decided(const std::vector<LeaseId>& leases) {
   }
 }
 
-void Node::Impl::settle() {
-  if (!started_) return;
-  const raft::Status status = driver_.status();
-  membership_calls_.look(status);
-  const Instant at = now();
-  backlog_.look(machine_->applied(), is_leader() ? status.last : machine_->applied(), at);
-  if (may_do_duties()) {
-    duties_.run(at);
-    if (auto record = timeline_.run(at, driver_.membership(), memory_.quota_bytes()))
-      propose_duty(*std::move(record), [] {});
-  }
-  past_reads_.index().run();
-  if (answering_until_ != kNever && !proposals_.anybody_waits()) finish_stopping();
-  Instant due = driver_.deadline();
-  for (Instant other :
-       {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
-        membership_calls_.due(), sender_.due(), hand_over_again_, handing_over_until_, answering_until_,
-        founding_wait_.due(), next_probe(), wall_clock_.due(), stopping_ ? kNever : checkpointer_.due(),
-        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
-        retries_flush() ? now() + kAgain : kNever}) {
-    due = std::min(due, other);
-  }
-  // A deadline that moved further away is met by the alarm that is already set, and set anew then.
-  if (due >= alarm_) return;
-  alarm_ = due;
-  ports_.loop.set_alarm(due);
+void Node::Impl::slice_applied(Instant begun) {
+  serve_reads();
+  notify_leader_waiters();
+  settle();
+  if (ports_.loop.recent() - begun > kSlowApply) counters_.slow_applies.add();
 }
 
-void Node::Impl::proposals_refused(const Error& why) {
-  // The core does not know who leads by name.
-  proposals_.refused(why.code == Errc::kNotLeader ? not_leader() : why);
+// --- Reads ---
+
+void Node::Impl::leadership_confirmed(std::uint64_t id, Index read_index) {
+  reads_.confirmed(now(), id, read_index);
+  serve_reads();
+  if (reads_.can_ask(now())) post_flush();
 }
 
-bool Node::Impl::may_do_duties() const {
-  return is_serving_leader_ && !stopping_ && !driver_.status().transferring &&
-         driver_.disk_space() != raft::DiskSpace::kNone;
+void Node::Impl::serve_reads() {
+  // A restored state is not served until its revisions and tokens exceed those of the original cluster.
+  if (machine_->backup_made() != 0 && !HOLDFAST_SEEDED_BUG(read_the_state_of_a_backup)) return;
+  if (is_founding() || awaits_users()) return;
+  if (role_ == raft::Role::kLeader && !is_serving_leader_ && !HOLDFAST_SEEDED_BUG(read_before_the_no_op))
+    return;
+  if (const std::optional<Instant> asked_at = reads_.applied(machine_->applied()))
+    contact_.caught_up(*asked_at);
 }
 
-std::string Node::Impl::name_of(MemberId member) const {
-  const raft::Member* known = raft::find_member(driver_.membership(), member);
-  return known ? known->name : std::string();
+Instant Node::Impl::next_probe() const {
+  const Instant idle_since = reads_.idle_since();
+  if (idle_since == kNever || !contact_.leader() || shutdown_.has_begun()) return kNever;
+  return idle_since + contact_.probe_interval();
 }
 
-/// A leader's office: what it begins with, in which order it proposes, and how it ends.
-namespace {
+// --- Leadership and membership ---
 
-// For founders that said that they are new, and of which this leader has heard nothing, in election timeouts.
-constexpr int kFoundingTimeouts = 5;
-
-}  // namespace
+void Node::Impl::role_changed(const raft::RoleChanged& change) {
+  reporter_.role_changed(change);
+  const bool led = role_ == raft::Role::kLeader;
+  const bool leads = change.role == raft::Role::kLeader;
+  if (led && (!leads || change.term != term_)) stop_leading();
+  role_ = change.role;
+  term_ = change.term;
+  contact_.leader_changed(change.leader, now());
+  if (leads) contact_.leader_is_starting(now());
+  notify_leader_waiters();
+  if (!shutdown_.has_begun() || !led || leads) return;
+  ports_.loop.post(lifetime_.guard([this] {
+    shutdown_.drain(now());
+    settle();
+  }));
+}
 
 void Node::Impl::start_leading() {
   is_serving_leader_ = true;
@@ -462,8 +569,7 @@ void Node::Impl::start_leading() {
   founding_wait_.start_leading(now() + kFoundingTimeouts * options_.raft.election_timeout);
   ports_.logging.write(LogLevel::kInfo, "office", {{"term", term_}, {"index", machine_->applied()}});
   post_flush();
-  // It may have become so while another one led.
-  if (space_.left != raft::DiskSpace::kEnough) hand_over_again_ = now();
+  disk_.start_leading(now());
 }
 
 void Node::Impl::stop_leading() {
@@ -472,66 +578,197 @@ void Node::Impl::stop_leading() {
   first_commands_.stop_leading();
   lease_clock_.stop();
   duties_.stop_leading();
-  Error error = not_leader();
+  const Error error = directory_.not_leader();
   reads_.fail_all(error);
   keep_alives_.fail_all(error);
   grants_.fail_all(error);
   proposals_.refused(error);
   sender_.stop();
   membership_calls_.deposed(now() + options_.raft.election_timeout);
-  hand_over_again_ = kNever;
-  // The next leader decides them, soon if it can; nobody should wait for that as long as for an answer.
+  disk_.stop_leading();
+  // The next leader decides the entries in the log. If none is elected soon, their callers stop waiting.
   proposals_.shorten(now() + options_.raft.election_timeout);
 }
 
-/// What one turn of the loop gathered goes out as one proposal and one question.
-void Node::Impl::flush() {
-  // A fast writer can outrun the checkpoints. A delay slows it down without failing any request.
-  flush_delayed_ = proposals_.any_waiting() && checkpointer_.backlog() == Checkpointer::Backlog::kFull;
-  if (is_serving_leader_ && !flush_delayed_ && (proposals_.any_waiting() || first_commands_.pressing())) {
-    first_commands_.add(cluster_time());
-    driver_.propose(proposals_.take_waiting());
-  }
-  if (reads_.can_ask(now())) driver_.confirm_leadership(reads_.ask(now()));
+/// A request that is forwarded to a dead leader has an unknown outcome, so calls wait for the next leader
+/// well before an election is due.
+bool Node::Impl::leader_is_silent() const {
+  return contact_.silence(now()) > kSilentHeartbeats * options_.raft.heartbeat_interval;
 }
 
-/// How a member finds out that its state is wrong: state_comparison.h decides, here is what follows.
-void Node::Impl::compare_state(Index index) {
+void Node::Impl::notify_leader_waiters() {
+  if (leader_waiters_.empty() || leader_is_silent()) return;
+  std::optional<LeaderInfo> known = directory_.leader();
+  if (known && !known->client_endpoint.empty()) leader_waiters_.tell(*known);
+}
+
+void Node::Impl::membership_changed(const raft::Membership& membership) {
+  ports_.transport.set_members(driver_.everybody(machine_->applied()), driver_.membership_index());
+  duties_.membership_changed();
+  memory_.membership_changed(membership);
+  reporter_.membership_changed(membership);
+}
+
+// --- Snapshots ---
+
+void Node::Impl::piece_received(MemberId from, raft::InstallSnapshot piece) {
+  if (shutdown_.has_begun() || disk_.space().left != raft::DiskSpace::kEnough) return;
+  receiver_.receive(from, std::move(piece));
+}
+
+/// During the installation the member still responds to heartbeats, and the old machine can still be read.
+void Node::Impl::snapshot_received(const raft::Snapshot& snapshot) {
+  driver_.hold_applying(true);
+  checkpointer_.suspend(lifetime_.guard([this, snapshot] { install(snapshot); }));
+}
+
+void Node::Impl::install(const raft::Snapshot& snapshot) {
+  // This member may have caught up, or even been elected, during the transfer.
+  if (shutdown_.has_begun() || machine_->applied() >= snapshot.index || !driver_.begin_install(snapshot))
+    return give_up_install(false);
+  receiver_.install(options_.feature_level,
+                    [this, snapshot](const Result<void>& installed, state::Machine& fresh) {
+                      if (installed) {
+                        replace_machine(snapshot, fresh);
+                      } else {
+                        driver_.abandon_install();
+                        give_up_install(true);
+                        if (installed.error().code == Errc::kNotEnabled) outdated(installed.error());
+                      }
+                      settle();
+                    });
+}
+
+void Node::Impl::replace_machine(const raft::Snapshot& snapshot, state::Machine& fresh) {
+  INVARIANT(fresh.applied() == snapshot.index, "a checkpoint stands where its sender said");
+  INVARIANT(!is_serving_leader_, "whoever leads in leadership applies its own log");
+  const Revision before = machine_->revision();
+  watches_.replacing(fresh);
+  machine_->swap(fresh);
+  watches_.replaced(before);
+  changes_.reset();
+  if (machine_->auth().mode() != auth::Mode::kOff) watches_.wake_all();
+  past_reads_.index().start();
+  checkpointer_.replaced();
+  comparison_.reset();
+  ports_.logging.write(LogLevel::kInfo, "snapshot_installed",
+                       {{"index", snapshot.index},
+                        {"term", snapshot.term},
+                        {"revision", machine_->revision()},
+                        {"before", before}});
+  reporter_.report_feature_level(machine_->feature_level(), announced_level_);
+  // The skipped entries produce no replies or events, so the calls that wait for them must be repeated.
+  proposals_.passed_over(snapshot.index);
+  membership_calls_.passed_over();
+  grants_.fail_all(directory_.not_leader());
+  driver_.installed(snapshot);
+  driver_.hold_applying(false);
+  serve_reads();
+  notify_leader_waiters();
+}
+
+void Node::Impl::give_up_install(bool has_failed) {
+  receiver_.given_up(has_failed);
+  checkpointer_.resume();
+  driver_.hold_applying(false);
+}
+
+// --- Faults after which nothing more is applied ---
+
+void Node::Impl::send_digest(Index index) {
   const bool mistaken =
       HOLDFAST_SEEDED_BUG(note_another_digest_at_one_member) && options_.raft.self == MemberId(2);
   comparison_.note(index, machine_->digest() + (mistaken ? 1 : 0));
   for (const MemberId member : raft::all_members(driver_.membership())) {
     if (member != options_.raft.self) driver_.send(member, comparison_.own());
   }
-  judge_state();
+  check_state();
 }
 
-void Node::Impl::digest_received(MemberId from, const raft::StateDigest& digest) {
-  if (comparison_.hear(from, digest)) {
-    driver_.send(from, raft::StateDigest{comparison_.own().index, comparison_.own().digest, true});
-  }
-  judge_state();
-}
-
-void Node::Impl::judge_state() {
+void Node::Impl::check_state() {
   if (halted_) return;
-  const Index index = comparison_.own().index;
-  const auto verdict = comparison_.judge(driver_.membership(), options_.raft.self);
-  if (verdict == StateComparison::Verdict::kDisputed && disputed_ != index) {
-    disputed_ = index;
-    ports_.logging.write(LogLevel::kError, "states_disputed",
-                         {{"index", index}, {"digest", comparison_.own().digest}});
-  }
-  if (verdict != StateComparison::Verdict::kDiffers) return;
+  const Result<void> agrees = comparison_.check(driver_.membership(), options_.raft.self, ports_.logging);
+  if (!agrees) halt(options_.state_differs, agrees.error());
+}
+
+void Node::Impl::outdated(const Error& error) {
+  ports_.logging.write(LogLevel::kError, "outdated",
+                       {{"error", error.message},
+                        {"index", machine_->applied().next()},
+                        {"feature_level", options_.feature_level}});
+  halt(options_.outdated, error);
+}
+
+void Node::Impl::diverged() {
+  const Error error{Errc::kCorrupt,
+                    "the data directory is an older copy from when this member was the only voter. The "
+                    "cluster now has other voters, but this member acted as the leader on its own, so the "
+                    "writes that it accepted are not in the cluster. Restart it, and it will follow the "
+                    "other members. If it exits with this error again, run holdfast member remove " +
+                        options_.name + " and holdfast member add, then start it with --join and --rejoin"};
+  ports_.logging.write(LogLevel::kError, "older_copy_has_led", {{"error", error.message}});
+  halt(options_.diverged, error);
+}
+
+void Node::Impl::halt(const std::function<void(const Error&)>& handler, const Error& error) {
   halted_ = true;
-  const Error error{Errc::kStateDiffers,
-                    "the state of this member differs from that of a majority of the members at log index " +
-                        std::to_string(index.value()),
-                    {}};
-  ports_.logging.write(LogLevel::kError, "state_differs",
-                       {{"error", error.message}, {"index", index}, {"digest", comparison_.own().digest}});
-  INVARIANT(options_.state_differs, "a member whose state is wrong has somebody who ends it");
-  options_.state_differs(error);
+  INVARIANT(handler, "a member that cannot continue needs a handler that stops its process");
+  handler(error);
+}
+
+// --- Background work ---
+
+/// Runs the duties that are due and sets the alarm. Every input ends with this.
+void Node::Impl::settle() {
+  if (!started_) return;
+  const raft::Status status = driver_.status();
+  membership_calls_.look(status);
+  const Instant at = now();
+  backlog_.look(machine_->applied(), is_leader() ? status.last : machine_->applied(), at);
+  if (may_do_duties()) {
+    duties_.run(at);
+    if (auto record = timeline_.run(at, driver_.membership(), memory_.quota_bytes()))
+      propose_duty(*std::move(record), [] {});
+  }
+  past_reads_.index().run();
+  if (shutdown_.is_drained()) shutdown_.finish();
+  Instant due = driver_.deadline();
+  for (Instant other :
+       {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
+        membership_calls_.due(), sender_.due(), disk_.due(), shutdown_.due(), founding_wait_.due(),
+        next_probe(), wall_clock_.due(), shutdown_.has_begun() ? kNever : checkpointer_.due(),
+        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
+        retries_flush() ? now() + kRetryPause : kNever}) {
+    due = std::min(due, other);
+  }
+  // An alarm that is too early stays. It is set again when it fires.
+  if (due >= alarm_) return;
+  alarm_ = due;
+  ports_.loop.set_alarm(due);
+}
+
+bool Node::Impl::may_do_duties() const {
+  return is_serving_leader_ && !shutdown_.has_begun() && !driver_.status().transferring &&
+         driver_.disk_space() != raft::DiskSpace::kNone;
+}
+
+void Node::Impl::check_memory() {
+  memory_.review();
+  const bool has_too_much_history = memory_.has_too_much_history();
+  PastIndex& index = past_reads_.index();
+  if (has_too_much_history || memory_.is_low()) index.trim_now();
+  // The effect of the last compaction is known only after the index was trimmed.
+  if (!has_too_much_history || !may_do_duties() || !index.is_trimmed()) return;
+  if (const Revision first = duties_.halve_history(now())) {
+    ports_.logging.write(
+        LogLevel::kWarn, "history_compacted_for_memory",
+        {{"first_revision", first}, {"history_bytes", machine_->config().history_memory_bytes()}});
+  }
+}
+
+WallTime Node::Impl::wall_time() const {
+  return machine_->feature_level() >= state::level::kSecondRelease ? wall_clock_.at(ports_.loop.recent())
+                                                                   : WallTime(0);
 }
 
 }  // namespace holdfast::node

@@ -1,5 +1,8 @@
 #include "node/state_comparison.h"
 
+#include <string>
+#include <utility>
+
 #include "base/seeded_bug.h"
 #include "raft/quorum.h"
 
@@ -36,6 +39,19 @@ StateComparison::Verdict StateComparison::judge(const raft::Membership& membersh
     pending = pending || outcome == raft::quorum::Outcome::kPending;
   }
   return pending ? Verdict::kPending : Verdict::kDisputed;
+}
+
+Result<void> StateComparison::check(const raft::Membership& membership, MemberId self, LogSink& logging) {
+  const Verdict verdict = judge(membership, self);
+  if (verdict == Verdict::kDisputed && std::exchange(disputed_, own_.index) != own_.index)
+    logging.write(LogLevel::kError, "states_disputed", {{"index", own_.index}, {"digest", own_.digest}});
+  if (verdict != Verdict::kDiffers) return {};
+  const std::string message =
+      "the state of this member differs from that of a majority of the members at log index " +
+      std::to_string(own_.index.value());
+  logging.write(LogLevel::kError, "state_differs",
+                {{"error", message}, {"index", own_.index}, {"digest", own_.digest}});
+  return fail(Errc::kStateDiffers, message);
 }
 
 }  // namespace holdfast::node

@@ -3,6 +3,8 @@
 #include <map>
 
 #include "base/ids.h"
+#include "base/logging.h"
+#include "base/result.h"
 #include "raft/messages.h"
 #include "raft/types.h"
 
@@ -30,12 +32,17 @@ class StateComparison {
   void reset() { own_ = {}; }
 
   Verdict judge(const raft::Membership& membership, MemberId self) const;
+  /// Logs the verdict if it is bad. A dispute is logged once. Errors: kStateDiffers.
+  Result<void> check(const raft::Membership& membership, MemberId self, LogSink& logging);
+  /// Whether check() has found the current comparison disputed.
+  bool is_disputed() const { return disputed_ && disputed_ == own_.index; }
   /// Index zero: none.
   const raft::StateDigest& own() const { return own_; }
 
  private:
   raft::StateDigest own_;
   std::map<MemberId, raft::StateDigest> others_;  // the newest of each
+  Index disputed_;                                // of the last disputed comparison
 };
 
 }  // namespace holdfast::node

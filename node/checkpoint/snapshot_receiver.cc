@@ -1,8 +1,24 @@
 #include "node/checkpoint/snapshot_receiver.h"
 
+#include <memory>
 #include <utility>
 
 namespace holdfast::node {
+
+namespace {
+
+/// Filled on the store's thread, taken over on the loop.
+class MachineLoader final : public CheckpointLoader {
+ public:
+  explicit MachineLoader(std::uint16_t feature_level) : machine(feature_level) {}
+  Result<void> take(std::size_t table, const Row& row) override { return machine.load(table, row); }
+  Revision history_wanted() const override { return machine.history_wanted(); }
+  Result<void> take_history(const HistoryRow& row) override { return machine.load_history(row.changes); }
+  Result<void> finish() override { return machine.finish_loading(); }
+  state::Machine machine;
+};
+
+}  // namespace
 
 SnapshotReceiver::SnapshotReceiver(SnapshotStore& store, LogSink& logging, Reply reply, Whole whole)
     : store_(store), logging_(logging), reply_(std::move(reply)), whole_(std::move(whole)) {}
@@ -76,7 +92,21 @@ void SnapshotReceiver::refuse(const Error& why) {
   given_up(true);
 }
 
-void SnapshotReceiver::installed() { state_ = State::kIdle; }
+void SnapshotReceiver::install(std::uint16_t feature_level,
+                               Callback<void(const Result<void>&, state::Machine&)> done) {
+  // Owners: the store and the completion. In the end the loader holds the old machine, which is too large to
+  // be freed on the loop.
+  auto loader = std::make_shared<MachineLoader>(feature_level);
+  auto completion = [this, loader, done = std::move(done)](const Result<void>& installed) mutable {
+    if (installed) {
+      state_ = State::kIdle;
+    } else {
+      logging_.write(LogLevel::kWarn, "snapshot_not_installed", {{"error", installed.error().message}});
+    }
+    done(installed, loader->machine);
+  };
+  store_.install(snapshot_, loader, lifetime_.guard(std::move(completion)));
+}
 
 void SnapshotReceiver::given_up(bool refuse) {
   state_ = State::kIdle;

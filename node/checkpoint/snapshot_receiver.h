@@ -9,13 +9,14 @@
 #include "node/lifetime.h"
 #include "node/ports/snapshot_store.h"
 #include "raft/messages.h"
+#include "state/machine.h"
 
 /// A follower's side of snapshot_sender.h: puts the pieces into the store's file, says what it wants next,
 /// and tells when the file is whole.
 ///
 ///     idle --a piece of some image--> beginning --the store knows where to go on--> receiving
 ///      ^                                                                            |  whole
-///      +-------- installed(), given_up() <-- whole(snapshot) is told <--------------+
+///      +-------- install(), given_up() <---- whole(snapshot) is told <--------------+
 ///
 /// A piece of another checkpoint restarts it, unless that checkpoint is older: it was overtaken on its way.
 /// Pieces that come while one is being installed are answered and not looked at.
@@ -24,7 +25,7 @@ namespace holdfast::node {
 class SnapshotReceiver {
  public:
   using Reply = std::function<void(MemberId, raft::InstallReply)>;
-  /// The file is whole: installed() or given_up() must follow.
+  /// The file is whole: install() or given_up() must follow.
   using Whole = std::function<void(const raft::Snapshot&)>;
   /// Of pieces that the store has not written yet; more are dropped, and sent again.
   static constexpr std::size_t kMaxBytesWaiting = 8 << 20;
@@ -35,7 +36,9 @@ class SnapshotReceiver {
 
   /// Requires: it comes from the leader of the current term, and this member can use its image.
   void receive(MemberId from, raft::InstallSnapshot piece);
-  void installed();
+  /// Has the store install the complete file and load a machine from it. On success, `done` swaps that
+  /// machine with the node's. On failure, given_up() must follow.
+  void install(std::uint16_t feature_level, Callback<void(const Result<void>&, state::Machine&)> done);
   /// `refuse`: the checkpoint was damaged, the leader is to send another.
   void given_up(bool refuse);
 

@@ -1,0 +1,55 @@
+#pragma once
+
+#include "base/logging.h"
+#include "node/checkpoint/snapshot_sender.h"
+#include "node/driver.h"
+#include "node/options.h"
+#include "node/ports/storage_use.h"
+#include "node/shutdown.h"
+#include "state/command.h"
+#include "state/machine.h"
+
+namespace holdfast::node {
+
+/// Handles disks that are full or damaged. It rejects the writes for which a majority has no space, and it
+/// transfers the leadership away from a member that is low on space or cannot send its checkpoint.
+class DiskGuard {
+ public:
+  DiskGuard(const Options& options, const state::Machine& machine, Driver& driver, SnapshotSender& sender,
+            const Shutdown& shutdown, LogSink& logging)
+      : options_(options),
+        machine_(machine),
+        driver_(driver),
+        sender_(sender),
+        shutdown_(shutdown),
+        logging_(logging) {}
+
+  /// Of this member's disk.
+  const Space& space() const { return space_; }
+  void space_changed(Space space, Instant now);
+  /// Errors: kDiskFull; kUnavailable during a leadership transfer.
+  Result<void> admit(const state::Command& command) const;
+
+  void start_leading(Instant now) { next_transfer_ = space_.left == raft::DiskSpace::kEnough ? kNever : now; }
+  void stop_leading() { next_transfer_ = kNever; }
+  /// Starts a leadership transfer if one is needed.
+  void run(Instant now);
+  Instant due() const { return next_transfer_; }
+
+ private:
+  void transfer_for_space(Instant now);
+  MemberId voter_with_more_space(Instant now) const;
+  void transfer_for_damage(Instant now);
+
+  const Options& options_;
+  const state::Machine& machine_;
+  Driver& driver_;
+  SnapshotSender& sender_;
+  const Shutdown& shutdown_;
+  LogSink& logging_;
+
+  Space space_;
+  Instant next_transfer_ = kNever;  // set while this member leads and is low on space
+};
+
+}  // namespace holdfast::node
