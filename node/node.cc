@@ -57,7 +57,7 @@ WatchHub& Node::watches() { return impl_->watches_; }
 ChangeTracker& Node::changes() { return impl_->changes_; }
 PastReads& Node::past_reads() { return impl_->past_reads_; }
 const state::Machine& Node::machine() const { return *impl_->machine_; }
-ClusterTime Node::cluster_time() const { return impl_->cluster_time(); }
+ClusterTime Node::cluster_time() const { return impl_->cluster_time(impl_->now()); }
 WallTime Node::wall_time() const { return impl_->wall_time(); }
 
 raft::Status Node::status() const { return impl_->driver_.status(); }

@@ -242,9 +242,7 @@ void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::
   if (awaits_users() || (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision))) {
     return done(fail(Errc::kUnavailable, "this new cluster is still initializing; try again"));
   }
-  Result<void> queued = enqueue(command, deadline_of(timeout), true, done);
-  if (!queued) return done(fail(queued.error()));
-  settle();
+  if (Result<void> queued = enqueue(command, timeout, done); !queued) done(fail(queued.error()));
 }
 
 void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
@@ -253,37 +251,36 @@ void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
   const bool can_ask = machine_->feature_level() >= state::level::kFollowersRead;
   if (!is_leader() && (!can_ask || !contact_.leader() || leader_is_silent()))
     return ready(fail(directory_.not_leader()));
-  reads_.add(deadline_of(timeout), std::move(ready));
+  reads_.add(deadline_of(timeout, now()), std::move(ready));
   post_flush();
-  settle();
 }
 
 void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
                             KeepAlives::Done done) {
-  const Instant deadline = deadline_of(timeout);
+  const Instant deadline = deadline_of(timeout, now());
   if (HOLDFAST_SEEDED_BUG(keepalive_before_the_no_op) && is_leader() && !is_serving_leader_) {
     lease_clock_.start(machine_->leases(), now());
-    return keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time()), deadline, now(),
+    return keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time(now())), deadline, now(),
                               std::move(done));
   }
   const std::size_t weight = leases.size();
   auto ready = [this, leases = std::move(leases), claims = std::move(claims), deadline,
                 done = std::move(done)](Result<void> confirmed) mutable {
     if (!confirmed) return done(fail(confirmed.error()));
-    keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time()), deadline, now(),
+    keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time(now())), deadline, now(),
                        std::move(done));
   };
   if (HOLDFAST_SEEDED_BUG(keepalive_without_asking) && is_serving_leader_) return ready({});
   if (shutdown_.has_begun()) return ready(fail(Shutdown::error()));
   if (!is_leader()) return ready(fail(directory_.not_leader()));
   reads_.add_deferrable(deadline, weight, std::move(ready));
-  if (reads_.can_ask(now())) post_flush();
+  if (reads_.can_ask(now())) return post_flush();
   settle();
 }
 
 void Node::Impl::when_leader_known(Duration timeout, LeaderWaiters::Done done) {
   if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
-  leader_waiters_.add(deadline_of(timeout), std::move(done));
+  leader_waiters_.add(deadline_of(timeout, now()), std::move(done));
   notify_leader_waiters();
   settle();
 }
@@ -292,7 +289,7 @@ void Node::Impl::change_membership(raft::Membership target, Duration timeout, Me
                                    std::string user) {
   if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
   if (!is_leader()) return done(fail(directory_.not_leader()));
-  const Instant deadline = deadline_of(timeout);
+  const Instant deadline = deadline_of(timeout, now());
   Result<raft::Accepted> accepted = driver_.change_membership(std::move(target));
   if (accepted) timeline_.membership_requested(std::move(user));
   if (!accepted) {
@@ -317,7 +314,7 @@ void Node::Impl::transfer_leadership(MemberId to, Duration timeout, MembershipCa
   if (!begun) {
     done(fail(begun.error()));
   } else {
-    membership_calls_.transferring(to, driver_.name_of(to), deadline_of(timeout), std::move(done));
+    membership_calls_.transferring(to, driver_.name_of(to), deadline_of(timeout, now()), std::move(done));
   }
   settle();
 }
@@ -340,12 +337,13 @@ void Node::Impl::propose_duty(state::Operation operation, Callback<void()> settl
     settled();
   };
   state::Command command{{}, {}, std::move(operation)};
-  const Result<void> queued = enqueue(command, kNever, false, done);
+  const Result<void> queued = enqueue(command, std::nullopt, done);
   INVARIANT(queued, "what a leader proposes itself is bounded in batches that fit an entry");
 }
 
-/// Stamps, encodes and queues the command. `done` is moved from only on success.
-Result<void> Node::Impl::enqueue(state::Command& command, Instant deadline, bool bounded,
+/// Stamps, encodes and queues the command. `done` is moved from only on success. The leader's own commands
+/// have no timeout, and the limits do not apply to them.
+Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration> timeout,
                                  Proposals::Done& done) {
   const state::Operation& operation = command.operation;
   if (auto allowed = state::check_level(state::level_of(operation), machine_->feature_level()); !allowed) {
@@ -353,11 +351,13 @@ Result<void> Node::Impl::enqueue(state::Command& command, Instant deadline, bool
   }
   std::vector<LeaseId> ends = ends_of(operation);
   first_commands_.queued(operation);
-  command.time = cluster_time();
+  const Instant at = now();
+  command.time = cluster_time(at);
   command.wall_time = wall_time();
   Result<Blob> entry = state::encode(command);
   if (!entry) return fail(entry.error());
   if (Result<void> fits = check_entry(entry->size(), machine_->feature_level()); !fits) return fits;
+  const bool bounded = timeout.has_value();
   std::size_t growth_bytes = 0;
   if (bounded) {
     if (Result<void> room = proposals_.has_room(entry->size()); !room) return room;
@@ -370,6 +370,7 @@ Result<void> Node::Impl::enqueue(state::Command& command, Instant deadline, bool
   if (is_serving_leader_) {
     for (LeaseId lease : ends) lease_clock_.end_proposed(lease);
   }
+  const Instant deadline = bounded ? deadline_of(*timeout, at) : kNever;
   proposals_.add(std::move(*entry), deadline, std::move(ends), std::move(done), bounded, growth_bytes);
   post_flush();
   return {};
@@ -390,7 +391,7 @@ void Node::Impl::flush() {
   // A fast writer can outrun the checkpoints. A delay slows it down without failing any request.
   flush_delayed_ = proposals_.any_waiting() && checkpointer_.backlog() == Checkpointer::Backlog::kFull;
   if (is_serving_leader_ && !flush_delayed_ && (proposals_.any_waiting() || first_commands_.pressing())) {
-    first_commands_.add(cluster_time());
+    first_commands_.add(cluster_time(now()));
     driver_.propose(proposals_.take_waiting());
   }
   if (reads_.can_ask(now())) driver_.confirm_leadership(reads_.ask(now()));
@@ -718,7 +719,8 @@ void Node::Impl::halt(const std::function<void(const Error&)>& handler, const Er
 
 // --- Background work ---
 
-/// Runs the duties that are due and sets the alarm. Every input ends with this.
+/// Runs the duties that are due and sets the alarm. Every input ends with this, or with post_flush(), which
+/// runs it once for all calls of a turn.
 void Node::Impl::settle() {
   if (!started_) return;
   const raft::Status status = driver_.status();

@@ -58,7 +58,7 @@ class Node::Impl final : public DriverListener {
 
   // Into the log.
   void propose_duty(state::Operation operation, Callback<void()> settled);
-  Result<void> enqueue(state::Command& command, Instant deadline, bool bounded, Proposals::Done& done);
+  Result<void> enqueue(state::Command& command, std::optional<Duration> timeout, Proposals::Done& done);
   void post_flush();
   void flush();
   void proposals_accepted(raft::Accepted where) override { proposals_.accepted(where); }
@@ -112,11 +112,11 @@ class Node::Impl final : public DriverListener {
   void check_memory();
 
   Instant now() const { return ports_.loop.now(); }
-  Instant deadline_of(Duration timeout) const {
-    return now() + std::min<Duration>(timeout, limits::kMaxCallTimeout);
+  static Instant deadline_of(Duration timeout, Instant now) {
+    return now + std::min<Duration>(timeout, limits::kMaxCallTimeout);
   }
-  ClusterTime cluster_time() const {
-    return is_serving_leader_ ? cluster_clock_.at(now()) : machine_->time();
+  ClusterTime cluster_time(Instant now) const {
+    return is_serving_leader_ ? cluster_clock_.at(now) : machine_->time();
   }
   WallTime wall_time() const;
   bool is_leader() const { return driver_.role() == raft::Role::kLeader; }

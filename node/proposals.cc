@@ -99,9 +99,9 @@ void Proposals::resolve(Index index, Term term, state::Reply reply) {
     if (!is_it && !was_replaced) return;
     Pending decided = std::move(pending_.front());
     pending_.pop_front();
-    if (!is_it && decided.done) ++failed_;
-    finish(std::move(decided), is_it ? std::move(reply) : state::Reply(fail(not_committed())));
-    if (is_it) return;
+    if (is_it) return finish(decided, std::move(reply));
+    if (decided.done) ++failed_;
+    finish(decided, fail(not_committed()));
   }
 }
 
@@ -110,9 +110,9 @@ void Proposals::passed_over(Index through) {
     Pending lost = std::move(pending_.front());
     pending_.pop_front();
     if (lost.done) ++failed_;
-    finish(std::move(lost), fail(Errc::kUnknown,
-                                 "this member received the state from the leader's checkpoint before it "
-                                 "learned the outcome of the write"));
+    finish(lost, fail(Errc::kUnknown,
+                      "this member received the state from the leader's checkpoint before it "
+                      "learned the outcome of the write"));
   }
 }
 
@@ -167,10 +167,10 @@ void Proposals::drop(std::deque<Pending>::iterator from, const Error& why) {
   pending_.erase(from, pending_.end());
   waiting_ -= dropped.size();
   failed_ += dropped.size();
-  for (Pending& pending : dropped) finish(std::move(pending), fail(why));
+  for (Pending& pending : dropped) finish(pending, fail(why));
 }
 
-void Proposals::finish(Pending pending, state::Reply reply) {
+void Proposals::finish(Pending& pending, state::Reply&& reply) {
   growth_bytes_ -= pending.growth_bytes;
   if (pending.bounded) {
     --count_;

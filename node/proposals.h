@@ -92,7 +92,7 @@ class Proposals {
   std::deque<Pending>::iterator first_waiting();
   /// Takes out all from there on, and tells.
   void drop(std::deque<Pending>::iterator from, const Error& why);
-  void finish(Pending pending, state::Reply reply);
+  void finish(Pending& pending, state::Reply&& reply);
 
   EndsDecided ends_decided_;
   const Bounds bounds_;

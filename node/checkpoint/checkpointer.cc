@@ -52,7 +52,7 @@ Checkpointer::Checkpointer(Options options, Loop& loop, CheckpointStore& store, 
       retention_(options.log, machine.applied()) {}
 
 void Checkpointer::applied(const raft::Entry& entry) {
-  pace_.applied(entry.payload.size(), rows(), loop_.now());
+  pace_.applied(entry.payload.size(), rows(), loop_.recent());
   retention_.applied(entry);
   measure_backlog();
   if (HOLDFAST_SEEDED_BUG(history_dropped_before_its_checkpoint))

@@ -153,6 +153,7 @@ void ChangeTracker::record(Subject::Kind kind, std::string_view name, Revision r
 }
 
 void ChangeTracker::wake(Subject::Kind kind, std::string_view name, Revision revision) {
+  if (by_name_.empty()) return;
   auto next = by_name_.lower_bound({kind, name, 0});
   while (next != by_name_.end() && std::get<0>(*next) == kind && std::get<1>(*next) == name) {
     const Id id = std::get<Id>(*next++);
