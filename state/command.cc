@@ -16,25 +16,26 @@ namespace {
 /// Reads the operation that `from` has: asks each kind, from the variant's `kNext` on, whether it is that
 /// one.
 template <std::size_t kNext = 0>
-Result<Operation> read_operation(schema::Command::Reader from, const Blob& bytes) {
+Result<void> read_operation(schema::Command::Reader from, const Blob& bytes, Operation& to) {
   if constexpr (kNext == std::variant_size_v<Operation>) {
     return fail(Errc::kCorrupt, "a command contains an operation that this version does not support");
   } else {
     using Traits = OperationTraits<std::variant_alternative_t<kNext, Operation>>;
-    if (!Traits::is_in(from)) return read_operation<kNext + 1>(from, bytes);
+    if (!Traits::is_in(from)) return read_operation<kNext + 1>(from, bytes, to);
     auto operation = Traits::decode(from, bytes);
     if (!operation) return fail(std::move(operation).error());
-    return Operation(*std::move(operation));
+    to.emplace<kNext>(*std::move(operation));
+    return {};
   }
 }
 
-Result<Operation> read_ordered(schema::Command::Ordered::Reader from, const Blob& bytes) {
-  auto operation = read_operation(from.getOperation(), bytes);
+Result<void> read_ordered(schema::Command::Ordered::Reader from, const Blob& bytes, Operation& to) {
+  if (auto read = read_operation(from.getOperation(), bytes, to); !read) return read;
   const auto set_sequence = [&from]<typename T>(T& ordered) {
     if constexpr (Ordered<T>) ordered.sequence = from.getLeaseSequence();
     return sequence_of(ordered) != 0;
   };
-  if (!operation || std::visit(set_sequence, *operation)) return operation;
+  if (std::visit(set_sequence, to)) return {};
   return fail(Errc::kCorrupt, "an ordered command has no sequence number, or an operation that accepts none");
 }
 
@@ -72,25 +73,29 @@ std::optional<Author> read_author(schema::Command::Reader from) {
                 in.hasReads() ? read_rights(in.getReads()) : std::vector<Right>()};
 }
 
-Result<Decoded> read_command(schema::Command::Reader from, const Blob& bytes, std::uint16_t supported) {
+/// Fills `to` in place, because an operation is expensive to move.
+Result<void> read_command(schema::Command::Reader from, const Blob& bytes, std::uint16_t supported,
+                          Decoded& to) {
   const std::uint16_t level = from.getFormatVersion();
-  if (auto readable = check_readable(level, supported); !readable) return fail(readable.error());
-  auto operation = from.isOrdered() ? read_ordered(from.getOrdered(), bytes) : read_operation(from, bytes);
-  if (!operation) return fail(std::move(operation).error());
-  if (const auto* raise = std::get_if<RaiseFeatureLevel>(&*operation)) {
+  if (auto readable = check_readable(level, supported); !readable) return readable;
+  Operation& operation = to.command.operation;
+  auto read = from.isOrdered() ? read_ordered(from.getOrdered(), bytes, operation)
+                               : read_operation(from, bytes, operation);
+  if (!read) return read;
+  if (const auto* raise = std::get_if<RaiseFeatureLevel>(&operation)) {
     // Whoever cannot follow is to stop here, not at the first command of that level.
-    if (auto readable = check_readable(raise->level, supported); !readable) return fail(readable.error());
+    if (auto readable = check_readable(raise->level, supported); !readable) return readable;
   }
-  if (level < level_of(*operation)) {
+  if (level < level_of(operation)) {
     return fail(Errc::kCorrupt,
                 "a command of feature level " + std::to_string(level) + " uses a feature of a higher level");
   }
-  return Decoded{{{LeaseId(from.getSession()), from.getSequence(), from.getAcknowledgedBelow()},
-                  time_of(from.getClusterTimeMs()),
-                  *std::move(operation),
-                  time_of(from.getWallTimeMs()),
-                  read_author(from)},
-                 level};
+  to.level = level;
+  to.command.stamp = {LeaseId(from.getSession()), from.getSequence(), from.getAcknowledgedBelow()};
+  to.command.time = time_of(from.getClusterTimeMs());
+  to.command.wall_time = time_of(from.getWallTimeMs());
+  to.command.author = read_author(from);
+  return {};
 }
 
 }  // namespace
@@ -100,8 +105,9 @@ std::uint16_t level_of(const Operation& operation) {
 }
 
 Result<Blob> encode(const Command& command) {
-  // Nearly every command fits the stack; a large value goes to a segment of its own.
-  capnp::word scratch[512] = {};
+  // Nearly every command fits; a large value goes to a segment of its own. The builder requires zeroed
+  // space, and its destructor zeroes the part that it has used.
+  thread_local capnp::word scratch[512] = {};
   capnp::MallocMessageBuilder message(kj::arrayPtr(scratch, 512));
   auto to = message.initRoot<schema::Command>();
   to.setFormatVersion(std::max(level_of(command.operation), command.author ? level::kUsers : level::kFirst));
@@ -124,10 +130,11 @@ Result<Blob> encode(const Command& command) {
 }
 
 Result<Decoded> decode(const Blob& bytes, std::uint16_t supported) {
-  return read_message<schema::Command>(bytes,
-                                       [&bytes, supported](schema::Command::Reader from) -> Result<Decoded> {
-                                         return read_command(from, bytes, supported);
-                                       });
+  Result<Decoded> decoded;
+  Result<void> read = read_message<schema::Command>(
+      bytes, [&](schema::Command::Reader from) { return read_command(from, bytes, supported, *decoded); });
+  if (!read) decoded = fail(std::move(read).error());
+  return decoded;
 }
 
 Result<Command> decode(const Blob& bytes) {
