@@ -3,24 +3,25 @@
 #include <algorithm>
 #include <utility>
 
-#include "rpc/reads/own_writes.h"
+#include "rpc/service_context.h"
 #include "rpc/stages/blocking.h"
 #include "rpc/stages/execution.h"
 #include "rpc/stages/validation.h"
 
 namespace holdfast::rpc {
 
-Call::Call(ServiceContext& context, Request request, const CallOptions& options, WriteOrder* order)
-    : context_(context),
+Call::Call(const CallLayer& layer, Request&& request, const CallOptions& options, WriteOrder* order)
+    : context_(layer.service_),
       request_(std::move(request)),
       options_(options),
-      ordering_(order, options_, request_) {}
+      routing_(route_of(request_)),
+      ordering_(order, options_, routing_.route()) {}
 
 Call::~Call() {
   if (audit_.is_open()) {
     const Errc outcome = routing_.may_take_effect() ? Errc::kUnknown : Errc::kCancelled;
-    audit_.close(*context_.audit, context_.gate, context_.wall_time(), identity_.user(), options_, request_,
-                 fail(outcome, ""));
+    audit_.close(*context_.audit, context_.gate, context_.node.wall_time(), identity_.user(), options_,
+                 request_, fail(outcome, ""));
   }
   if (pending_) pending_->call_ = nullptr;
   ordering_.cancel();
@@ -30,20 +31,43 @@ void Call::start() {
   metrics_.start(context_.loop.now());
   routing_.start(metrics_.started() + options_.timeout);
   if (context_.audit != nullptr) audit_.open(options_);
-  if (auto accepted = check_on_arrival(context_.node.machine(), context_.limits, options_, request_);
+  if (auto accepted =
+          check_on_arrival(context_.node.machine(), context_.limits, options_, request_, routing_.route());
       !accepted)
     return finish(fail(std::move(accepted.error())));
-  identity_.start(context_.gate, options_, request_);
+  identity_.start(context_.gate, options_, request_, routing_.route());
   ordering_.start();
-  if (options_.at_once || !must_await_own_writes(context_.read_fence, context_.node.machine(), request_))
-    return attempt();
+  if (options_.at_once || !must_await_own_writes()) return attempt();
   // Half of the timeout remains for the read itself.
   context_.read_fence.hold(remaining() / 2, guard([this] { retry(); }));
 }
 
+bool Call::must_await_own_writes() const {
+  const ReadFence& fence = context_.read_fence;
+  if (routing_.route().consistency != Consistency::kSerializable || !fence.is_closed()) return false;
+  // Writes cannot change an applied revision, so the later pages of a range read do not wait for them.
+  const Revision fixed = fixed_revision_of(request_);
+  return !fixed || fixed > context_.node.machine().revision() || fence.awaits_compaction();
+}
+
+void Call::record_acknowledgement(const Answer& answer) {
+  if (routing_.route().is_read()) return;
+  std::visit(
+      [this](const auto& response) {
+        if constexpr (requires { response.revision.value(); }) {
+          if (routing_.route().has(Route::kCompaction))
+            return context_.read_fence.acknowledge_compaction(response.revision);
+          context_.read_fence.acknowledge_write(response.revision);
+        }
+      },
+      answer);
+}
+
+Duration Call::remaining() const { return routing_.remaining(context_.loop.recent()); }
+
 void Call::attempt() {
   audit_.note_user(context_.gate, identity_.user(), options_, request_);
-  auto target = routing_.choose(context_.node, options_, request_);
+  auto target = routing_.choose(context_.node, options_);
   if (!target) return finish(fail(std::move(target.error())));
   switch (*target) {
     case RoutingStage::Target::kThisMember:
@@ -62,6 +86,7 @@ void Call::attempt() {
 }
 
 void Call::retry() {
+  static_cast<void>(context_.loop.now());
   identity_.before_retry(routing_.may_have_acted());
   attempt();
 }
@@ -76,7 +101,7 @@ void Call::catch_up_and_retry() {
 }
 
 bool Call::take_write_turn(MemberId leader) {
-  const WriteOrder::Turn turn = ordering_.begin_attempt({leader, context_.term()});
+  const WriteOrder::Turn turn = ordering_.begin_attempt({leader, context_.node.term()});
   if (turn == WriteOrder::Turn::kOvertaken) finish(fail(OrderingStage::overtaken()));
   if (turn == WriteOrder::Turn::kLater) {
     ordering_.wait(guard([this] {
@@ -95,11 +120,11 @@ void Call::execute_here(Duration timeout) {
     return options_.at_once ? finish(fail(std::move(allowed.error()))) : confirm_denial(timeout);
   routing_.mark_sent();
   metrics_.mark_executing(context_.loop.recent());
-  execute_method(context_, request_, options_, timeout, Pending(*this));  // continues in executed()
+  execute_method(context_, request_, timeout, Pending(*this));  // continues in executed()
 }
 
 void Call::confirm_denial(Duration timeout) {
-  const bool needs_quorum = denial_needs_quorum(context_.node.machine(), *options_.caller, request_);
+  const bool needs_quorum = denial_needs_quorum(context_.node.machine(), *options_.caller, routing_.route());
   if (!needs_quorum) timeout = std::min<Duration>(timeout, RoutingStage::kFollowerTimeout);
   auto caught_up = guard([this, needs_quorum](Result<void> confirmed) {
     if (!confirmed && needs_quorum) return attempt_failed(std::move(confirmed.error()));
@@ -111,7 +136,7 @@ void Call::confirm_denial(Duration timeout) {
 void Call::executed(Result<Answer>&& answer) {
   pending_ = nullptr;
   const auto work = std::move(work_);  // released when this function returns
-  identity_.authorize_response(context_.gate, context_.node, options_, request_, answer);
+  identity_.authorize_response(context_.gate, context_.node, options_, request_, routing_.route(), answer);
   if (!answer) routing_.classify_local_error(context_.node, answer.error());
   attempt_ended(std::move(answer));
 }
@@ -131,23 +156,24 @@ void Call::forward_to(const node::LeaderInfo& leader) {
     return attempt_failed(std::move(able.error()));
   if (!take_write_turn(leader.id)) return;
   CallOptions options = options_;
-  options.timeout = remaining();
-  if (ordering_.is_ordered()) options.term = context_.term();
-  metrics_.mark_forwarded(context_.loop.recent(), leader.id, request_);
+  options.timeout = routing_.remaining(context_.loop.now());
+  if (ordering_.is_ordered()) options.term = context_.node.term();
+  metrics_.mark_forwarded(context_.loop.recent(), leader.id, routing_.route());
   auto responded = [this](ForwardResult result) {
     const auto forwarded = std::move(forwarded_);  // released when this function returns
     // This member may not have applied the login yet, and the token may be revoked before its next use.
     if (result.token_user && options_.caller) options_.caller->proven = result.token_user;
     context_.read_fence.learn(result.revision);
-    if (result.answer) record_acknowledgement(context_.read_fence, request_, *result.answer);
-    attempt_ended(routing_.classify_forwarded(request_, std::move(result)));
+    if (result.answer) record_acknowledgement(*result.answer);
+    attempt_ended(routing_.classify_forwarded(std::move(result)));
   };
   forwarded_ = routing_.forward(context_.others, leader, std::move(options), request_, responded);
 }
 
 void Call::attempt_ended(Result<Answer>&& answer) {
   if (!answer) return attempt_failed(std::move(answer.error()));
-  if (options_.protocol != Protocol::kEtcd) {  // etcd's API has no blocking reads
+  if (routing_.route().is_read() &&
+      options_.protocol != Protocol::kEtcd) {  // etcd's API has no blocking reads
     set_changed_revision(context_.node, request_, *answer);
     if (options_.wait) return wait_for_change(*options_.wait, *std::move(answer));
   }
@@ -155,8 +181,7 @@ void Call::attempt_ended(Result<Answer>&& answer) {
 }
 
 void Call::attempt_failed(Error error) {
-  auto backoff =
-      routing_.plan_retry(context_.node, context_.loop.now(), options_, request_, std::move(error));
+  auto backoff = routing_.plan_retry(context_.node, context_.loop.now(), options_, std::move(error));
   if (!backoff) return finish(fail(std::move(backoff.error())));
   ordering_.requeue();
   timer_ = context_.loop.after(*backoff, [this] { retry(); });
@@ -168,7 +193,7 @@ void Call::wait_for_change(const Wait& wait, Answer&& answer) {
   if (next == AfterRead::kCatchUp || next == AfterRead::kRespond) return finish(std::move(answer));
   const Duration left = metrics_.started() + wait.limit - context_.loop.now();
   if (left <= Duration(0) || context_.parked.is_stopping()) return finish(std::move(answer));
-  if (auto able = check_can_wait_here(context_.node, request_); !able)
+  if (auto able = check_can_wait_here(context_.node, routing_.route()); !able)
     return finish(fail(std::move(able.error())));
   metrics_.mark_waiting();
   // Thousands of reads can wake together. The high estimate lets other clients' cheap requests pass them.
@@ -182,7 +207,7 @@ void Call::wait_for_change(const Wait& wait, Answer&& answer) {
 
 void Call::read_again() {
   work_.reset();
-  if (auto able = check_can_wait_here(context_.node, request_); !able)
+  if (auto able = check_can_wait_here(context_.node, routing_.route()); !able)
     return finish(fail(std::move(able.error())));
   routing_.start(context_.loop.now() + options_.timeout);
   retry();
@@ -193,8 +218,8 @@ void Call::finish(Result<Answer>&& answer) {
   metrics_.finish(context_.counters, context_.slow_calls, context_.node, context_.loop.recent(), options_,
                   request_, answer);
   if (audit_.is_open()) {
-    audit_.close(*context_.audit, context_.gate, context_.wall_time(), identity_.user(), options_, request_,
-                 answer);
+    audit_.close(*context_.audit, context_.gate, context_.node.wall_time(), identity_.user(), options_,
+                 request_, answer);
   }
   answered(std::move(answer));
 }

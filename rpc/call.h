@@ -6,10 +6,10 @@
 
 #include "base/callback.h"
 #include "node/lifetime.h"
+#include "rpc/call_layer.h"
 #include "rpc/methods.h"
 #include "rpc/other_members.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
 #include "rpc/stages/audit.h"
 #include "rpc/stages/identity.h"
 #include "rpc/stages/metrics.h"
@@ -30,7 +30,7 @@ namespace holdfast::rpc {
 class Call {
  public:
   /// `order`: orders the writes of the call's connection. Null if their order does not matter.
-  Call(ServiceContext& context, Request request, const CallOptions& options, WriteOrder* order);
+  Call(const CallLayer& layer, Request&& request, const CallOptions& options, WriteOrder* order);
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
   virtual ~Call();
@@ -50,6 +50,10 @@ class Call {
 
  private:
   friend Pending;
+
+  /// True for a serializable read that could miss a write that this member has acknowledged.
+  bool must_await_own_writes() const;
+  void record_acknowledgement(const Answer& answer);
 
   void attempt();
   /// Starts every attempt that follows a wait.
@@ -74,7 +78,8 @@ class Call {
   void read_again();
   void finish(Result<Answer>&& answer);
 
-  Duration remaining() const { return routing_.remaining(context_.loop.now()); }
+  /// By the last reading of the clock, which start() and retry() refresh.
+  Duration remaining() const;
   /// Wraps a callback that may outlive the call. The first use allocates.
   template <typename F>
   auto guard(F function) {

@@ -5,7 +5,7 @@ namespace holdfast::rpc {
 class CallSequence::Step final : public Call {
  public:
   Step(CallSequence& all, Request request, const CallOptions& options, Callback<void(Result<Answer>)> done)
-      : Call(all.context_, std::move(request), options, nullptr), done_(std::move(done)) {}
+      : Call(all.layer_, std::move(request), options, nullptr), done_(std::move(done)) {}
 
   bool is_over() const { return !done_ && !is_telling_; }
 
@@ -20,7 +20,7 @@ class CallSequence::Step final : public Call {
   bool is_telling_ = false;  // its answer
 };
 
-CallSequence::CallSequence(ServiceContext& context) : context_(context) {}
+CallSequence::CallSequence(const CallLayer& layer) : layer_(layer) {}
 CallSequence::~CallSequence() = default;
 
 void CallSequence::ask(Request request, const CallOptions& options, Callback<void(Result<Answer>)> done) {

@@ -12,7 +12,7 @@ namespace holdfast::rpc {
 /// ends all waiting. Thread: the loop's.
 class CallSequence {
  public:
-  explicit CallSequence(ServiceContext& context);
+  explicit CallSequence(const CallLayer& layer);
   ~CallSequence();
   CallSequence(const CallSequence&) = delete;
   CallSequence& operator=(const CallSequence&) = delete;
@@ -23,7 +23,7 @@ class CallSequence {
  private:
   class Step;
 
-  ServiceContext& context_;
+  const CallLayer layer_;
   std::list<std::unique_ptr<Step>> steps_;  // some are over: they go when there is a further one
 };
 

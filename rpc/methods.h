@@ -1,21 +1,18 @@
 #pragma once
 
-#include <algorithm>
 #include <array>
-#include <cstddef>
 #include <cstdint>
-#include <memory>
+#include <string>
 #include <string_view>
 #include <type_traits>
 #include <variant>
 #include <vector>
 
-#include "node/grants.h"
 #include "rpc/auth/requests.h"
 #include "rpc/auth/tokens.h"
 #include "rpc/catalog/probe_request.h"
 #include "rpc/catalog/query.h"
-#include "rpc/method_row.h"
+#include "rpc/catalog/writes.h"
 #include "rpc/methods/browse.h"
 #include "rpc/methods/cluster.h"
 #include "rpc/methods/events.h"
@@ -27,130 +24,95 @@
 #include "rpc/methods/transactions.h"
 #include "rpc/methods/usage.h"
 #include "rpc/methods/watch.h"
-#include "state/access.h"
-#include "state/command.h"
-#include "state/reply.h"
 
-/// The method table, which all protocols share.
+/// The methods that all protocols share. rpc/method.h describes how a method is declared.
 namespace holdfast::rpc {
 
-using Methods = Table<
+using Request = std::variant<
     // Keys
-    Row<"put", config::Put, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"delete_range", DeleteRange, state::Deleted, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"get_range", GetRange, RangePage, Filter::kNone, AnsweredBy::kAnyMember>,
-    Row<"compact", Compact, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"transact", Transact, TransactionAnswer, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"list_changes", ListChanges, node::ChangesPage, Filter::kNone, AnsweredBy::kAnyMember>,
-    Row<"find_revision", FindRevision, state::Done, Filter::kNone, AnsweredBy::kAnyMember>,
-    Row<"browse_keys", BrowseKeys, KeyListing, Filter::kInRead, AnsweredBy::kAnyMember>,
-    Row<"search_keys", SearchKeys, KeyListing, Filter::kInRead, AnsweredBy::kAnyMember>,
-    Row<"watch_keys", WatchKeys, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"hash_keys", HashKeys, KeysHash, Filter::kNone, AnsweredBy::kThisMember>,
+    config::Put, DeleteRange, GetRange, Compact, Transact, ListChanges, FindRevision, BrowseKeys, SearchKeys,
+    WatchKeys, HashKeys,
     // Leases
-    Row<"grant_lease", state::GrantLease, state::LeaseGranted, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"revoke_lease", state::RevokeLease, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"keep_alive", KeepAlive, KeptAlive, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"show_lease", ShowLease, LeaseDetails, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"list_leases", ListLeases, LeaseList, Filter::kAfterRead, AnsweredBy::kLeader>,
-    Row<"list_lease_ids", ListLeaseIds, LeaseIds, Filter::kAfterRead, AnsweredBy::kLeader>,
-    Row<"list_local_lease_ids", ListLocalLeaseIds, LeaseIds, Filter::kAfterRead, AnsweredBy::kThisMember>,
-    Row<"list_attached_keys", ListAttachedKeys, AttachedKeys, Filter::kNone, AnsweredBy::kThisMember>,
+    state::GrantLease, state::RevokeLease, KeepAlive, ShowLease, ListLeases, ListLeaseIds, ListLocalLeaseIds,
+    ListAttachedKeys,
     // Locks
-    Row<"acquire_lock", AcquireLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
-    Row<"cancel_acquire", state::CancelAcquire, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kRepeat>,
-    Row<"release_lock", state::ReleaseLock, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"show_locks", ShowLocks, LockList, Filter::kInRead, AnsweredBy::kLeader>,
-    Row<"check_lock", CheckLock, LockChecked, Filter::kNone, AnsweredBy::kAnyMember>,
-    Row<"inspect_locks", InspectLocks, LockReport, Filter::kInRead, AnsweredBy::kAnyMember>,
-    Row<"proclaim", state::Proclaim, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"ask_to_resign", state::AskToResign, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"unlock", lock::Unlock, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"downgrade_lock", DowngradeLock, node::Grant, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
-    Row<"watch_claims", WatchClaims, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"list_held_keys", ListHeldKeys, HeldKeyList, Filter::kInRead, AnsweredBy::kAnyMember>,
+    AcquireLock, state::CancelAcquire, state::ReleaseLock, ShowLocks, CheckLock, InspectLocks,
+    state::Proclaim, state::AskToResign, lock::Unlock, DowngradeLock, WatchClaims, ListHeldKeys,
     // Services
-    Row<"register_instance", state::RegisterInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"deregister_instance", state::DeregisterInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"set_maintenance", state::SetMaintenance, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"mark_instance", state::MarkInstance, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"list_instances", ListInstances, ListedInstances, Filter::kAfterRead, AnsweredBy::kThisMember>,
-    Row<"list_services", ListServices, ServiceList, Filter::kInRead, AnsweredBy::kAnyMember>,
-    Row<"resolve_service", ResolveService, InstanceList, Filter::kNone, AnsweredBy::kAnyMember>,
-    Row<"watch_service", WatchService, OpenedWatch, Filter::kNone, AnsweredBy::kThisMember>,
+    state::RegisterInstance, state::DeregisterInstance, state::SetMaintenance, state::MarkInstance,
+    ListInstances, ListServices, ResolveService, WatchService,
     // Consul's API
-    Row<"change_catalog", state::ChangeCatalog, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"create_session", state::CreateSession, state::LeaseGranted, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"edit_keys", state::EditKeys, state::KeysEdited, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"query_catalog", QueryCatalog, CatalogAnswer, Filter::kInRead, AnsweredBy::kThisMember>,
-    Row<"run_probe", RunProbe, ProbeOutcome, Filter::kNone, AnsweredBy::kThisMember>,
+    state::ChangeCatalog, state::CreateSession, state::EditKeys, QueryCatalog, RunProbe,
     // The timeline
-    Row<"list_events", ListEvents, EventList, Filter::kInRead, AnsweredBy::kAnyMember>,
-    Row<"list_losses", ListLosses, LossList, Filter::kInRead, AnsweredBy::kAnyMember>,
+    ListEvents, ListLosses,
     // The cluster
-    Row<"newest_revision", NewestRevision, Position, Filter::kNone, AnsweredBy::kAnyMember>,
-    Row<"list_members", ListMembers, MemberList, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"add_member", AddMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"promote_member", PromoteMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"remove_member", RemoveMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"replace_member", ReplaceMember, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"resize_cluster", ResizeCluster, MemberChanged, Filter::kNone, AnsweredBy::kLeader, IfLost::kRepeat>,
-    Row<"transfer_leadership", TransferLeadership, LeadershipTransferred, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"await_endpoints", AwaitEndpoints, Endpoints, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"show_status", ShowStatus, ClusterStatus, Filter::kNone, AnsweredBy::kThisMember>,
+    NewestRevision, ListMembers, AddMember, PromoteMember, RemoveMember, ReplaceMember, ResizeCluster,
+    TransferLeadership, AwaitEndpoints, ShowStatus,
     // Users and roles
-    Row<"log_in", LogIn, IssuedToken, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"log_out", LogOut, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"issue_token", IssueToken, IssuedToken, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"change_auth", ChangeAuth, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"show_auth", ShowAuth, AuthView, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"list_tokens", ListTokens, TokenList, Filter::kNone, AnsweredBy::kLeader>,
-    Row<"revoke_token", state::RevokeToken, state::Done, Filter::kNone, AnsweredBy::kLeader,
-        IfLost::kUnknown>,
-    Row<"change_password", ChangePassword, state::Done, Filter::kNone, AnsweredBy::kLeader, IfLost::kUnknown>,
-    Row<"check_right", CheckRight, RightVerdict, Filter::kNone, AnsweredBy::kAnyMember>,
+    LogIn, LogOut, IssueToken, ChangeAuth, ShowAuth, ListTokens, state::RevokeToken, ChangePassword,
+    CheckRight,
     // A member
-    Row<"own_status", OwnStatus, MemberStatus, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"check_health", CheckHealth, Health, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"read_metrics", ReadMetrics, Admitted, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"digest_state", DigestState, StateDigest, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"write_checkpoint", WriteCheckpoint, state::Done, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"make_backup", MakeBackup, std::shared_ptr<const Backup>, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"show_caller", ShowCaller, Caller, Filter::kNone, AnsweredBy::kThisMember>,
-    Row<"show_usage", ShowUsage, Usage, Filter::kNone, AnsweredBy::kThisMember>>;
+    OwnStatus, CheckHealth, ReadMetrics, DigestState, WriteCheckpoint, MakeBackup, ShowCaller, ShowUsage>;
 
-using Request = Methods::Request;
-template <typename Method>
-using RowOf = Methods::RowOf<Method>;
+template <typename T>
+concept HasDeclaration = requires {
+  typename T::Declaration;
+};
+template <typename T>
+using MethodOf = std::conditional_t<HasDeclaration<T>, T, Write<T>>;
+template <typename T>
+using ResponseOf = typename MethodOf<T>::Declaration::Response;
 
-/// One alternative for each kind of answer in the table.
-using Answer =
-    std::variant<state::Done, state::Deleted, RangePage, TransactionAnswer, node::ChangesPage,
-                 state::LeaseGranted, KeptAlive, LeaseDetails, LeaseList, node::Grant, LockList, ServiceList,
-                 InstanceList, Position, MemberList, MemberChanged, LeadershipTransferred, MemberStatus,
-                 ClusterStatus, OpenedWatch, KeysHash, LeaseIds, AttachedKeys, Endpoints, Health, Admitted,
-                 StateDigest, std::shared_ptr<const Backup>, Caller, IssuedToken, AuthView, RightVerdict,
-                 LockChecked, LockReport, ListedInstances, Usage, TokenList, KeyListing, state::KeysEdited,
-                 CatalogAnswer, ProbeOutcome, HeldKeyList, EventList, LossList>;
+template <typename T, typename Visitor>
+auto visit_as(const Request& request, const Visitor& visitor) {
+  const T& typed = std::get<T>(request);
+  if constexpr (HasDeclaration<T>) {
+    return visitor(typed);
+  } else {
+    return visitor(Write<T>{{typed}});
+  }
+}
 
-using state::Use;
-/// Errors: of the request itself. Nothing was tried.
-Result<void> validate(const Request& request);
-/// Each row has a function for this in methods/uses.cc. An empty result means that no permission is needed.
+/// Calls `visitor` with the method of the request. It compiles faster than std::visit().
+template <typename Visitor, typename... Requests>
+auto visit_method(const std::variant<Requests...>& request, const Visitor& visitor) {
+  static constexpr std::array kVisitors = {&visit_as<Requests, Visitor>...};
+  return kVisitors[request.index()](request, visitor);
+}
+
+/// A variant that grows by `+`, and contains each type once.
+template <typename... Types>
+struct DistinctTypes {
+  using Variant = std::variant<Types...>;
+  template <typename T>
+  std::conditional_t<(std::is_same_v<T, Types> || ...), DistinctTypes, DistinctTypes<Types..., T>> operator+(
+      std::type_identity<T>) const;
+};
+
+template <typename Variant>
+struct MethodTable;
+template <typename... Requests>
+struct MethodTable<std::variant<Requests...>> {
+  using Answer =
+      typename decltype((DistinctTypes<>() + ... + std::type_identity<ResponseOf<Requests>>()))::Variant;
+  // By the index of the alternative in Request.
+  static constexpr std::array kNames = {MethodOf<Requests>::Declaration::kName...};
+  static constexpr std::array kFilters = {MethodOf<Requests>::Declaration::kFilter...};
+  static constexpr std::array kLimits = {MethodOf<Requests>::Declaration::kLimits...};
+};
+using Methods = MethodTable<Request>;
+/// Has one alternative for each type of response.
+using Answer = Methods::Answer;
+
+// What the method of a request declares, with the defaults for its optional members.
+Route route_of(const Request& request);
 std::vector<Use> uses_of(const Request& request);
-/// The keys that the answer to a transaction may show.
-std::vector<Right> reads_of(const Transact& request);
+Result<void> validate(const Request& request);
+/// The lowest feature level at which a member understands the request with all fields that it sets.
+std::uint16_t required_level(const Request& request);
+Revision fixed_revision_of(const Request& request);
+Credentials credentials_of(const Request& request);
+/// Null for a request without a password.
+const std::string* password_user(const Request& request);
 
 }  // namespace holdfast::rpc

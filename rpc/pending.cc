@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "rpc/call.h"
+#include "rpc/service_context.h"
 #include "rpc/stages/blocking.h"
 
 namespace holdfast::rpc {
@@ -17,7 +18,10 @@ Pending::~Pending() {
 
 bool Pending::has_room() const { return !call_ || call_->has_room(); }
 
-void Pending::end(Result<Answer> answer) {
+const CallOptions& Pending::options() const { return call_->options_; }
+const Route& Pending::route() const { return call_->routing_.route(); }
+
+void Pending::end(Result<Answer>&& answer) {
   if (call_) std::exchange(call_, nullptr)->executed(std::move(answer));
 }
 
@@ -72,7 +76,7 @@ void Pending::reached(Point point) {
 UserId Pending::user() const { return call_ ? call_->identity_.user() : UserId(); }
 
 std::optional<state::Author> Pending::author() const {
-  return call_->identity_.author(call_->context_.node.machine(), call_->options_, call_->request_);
+  return call_->identity_.author(call_->context_.node.machine(), call_->options_);
 }
 
 Result<void> Pending::authorize() {

@@ -27,13 +27,16 @@ class Pending {
   bool is_wanted() const { return call_ != nullptr; }
   /// See Call::has_room().
   bool has_room() const;
-  void end(Result<Answer> answer);
+  void end(Result<Answer>&& answer);
+  // Both require is_wanted().
+  const CallOptions& options() const;
+  const Route& route() const;
 
   /// Runs `task(Pending)` in the connection's turn in the fair queue, once the connection has room for a
   /// response. The task is dropped if the call is destroyed first. `cost`: reading one key costs 1.
   template <typename Task>
   void schedule(std::size_t cost, Task task);
-  /// Like schedule(), and ends the call with the result of `build()`.
+  /// Like schedule(), and ends the call with the result of `build(Pending&)`.
   template <typename Build>
   void schedule_response(std::size_t cost, Build build);
   /// Waits in ParkedCalls. `await` parks the call with the callback that it receives, and returns the ticket.
@@ -84,7 +87,7 @@ void Pending::schedule(std::size_t cost, Task task) {
 template <typename Build>
 void Pending::schedule_response(std::size_t cost, Build build) {
   schedule(cost, [cost, build = std::move(build)](Pending pending) mutable {
-    pending.end_scheduled(cost, build());
+    pending.end_scheduled(cost, build(pending));
   });
 }
 

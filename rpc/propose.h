@@ -4,55 +4,85 @@
 #include <cstddef>
 #include <utility>
 #include <variant>
+#include <vector>
 
-#include "base/result.h"
-#include "rpc/methods.h"
+#include "node/node.h"
+#include "rpc/loop.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
-#include "state/command.h"
-#include "state/reply.h"
+#include "rpc/write_order.h"
 
 namespace holdfast::rpc {
 
-/// Estimates the size of the operation's log entry, in bytes.
-std::size_t size_in_log(const state::Operation& operation);
-
-/// Whether the operation gives up a lock or a lease, for which other clients may be waiting.
-inline bool is_release(const state::Operation& operation) {
-  return std::holds_alternative<state::ReleaseLock>(operation) ||
-         std::holds_alternative<state::CancelAcquire>(operation) ||
-         std::holds_alternative<state::RevokeLease>(operation);
-}
+struct Proposal {
+  state::Operation operation;
+  bool uses_session = true;       ///< the call's session remembers the outcome for a retry
+  std::vector<Right> reads = {};  ///< the keys that the response may show, authorized with the operation
+};
 
 /// The error for a stamp whose recorded reply belongs to another kind of command.
-Error reused_sequence();
+inline Error reused_sequence() {
+  return {Errc::kInvalidArgument,
+          "the session has already used this sequence number for another kind of request; number requests "
+          "from 1 and use each number once"};
+}
 
-/// Proposes the operation once WriteAdmission admits it, unless the call is destroyed first. If the operation
-/// takes effect, `then(Pending, Expected)` runs. Otherwise the call ends with the error.
-/// `Expected`: the operation's alternative of state::ReplyBody.
-template <typename Expected, typename Then>
-void propose(ServiceContext& context, state::Operation&& operation, const CallOptions& options,
-             Duration within, Pending pending, Then then) {
-  const std::size_t bytes = size_in_log(operation);
-  const bool has_priority = is_release(operation);
-  auto write = [&context, bytes, deadline = context.loop.now() + within, stamp = options.stamp,
-                operation = std::move(operation), pending = std::move(pending), then]() mutable {
-    if (!pending.is_wanted()) return context.writes.done(bytes);
+/// Passes the operations of calls through WriteAdmission into the log. Thread: the loop's.
+class Proposer {
+ public:
+  Proposer(Loop& loop, node::Node& node) : loop_(loop), node_(node), admission_(loop) {}
+
+  /// Proposes the operation once it is admitted, unless the call is destroyed first. If the operation takes
+  /// effect, `then(Pending, Reply)` runs. Otherwise the call ends with the error.
+  /// `Reply`: the operation's alternative of state::ReplyBody.
+  template <typename Reply, typename Then>
+  void propose(Proposal&& proposal, Duration within, Pending&& pending, Then then) {
+    if (!pending.is_wanted()) return;
+    const std::size_t bytes = kEntryBytes + pending.route().content_bytes;
+    const node::FairTaskQueue::Owner connection = pending.options().connection();
+    if (admission_.try_admit(connection, bytes, pending.route().has(Route::kRelease)))
+      return submit<Reply>(proposal, bytes, within, pending, then);
+    admission_.wait(connection, bytes,
+                    [this, proposal = std::move(proposal), bytes, deadline = loop_.now() + within,
+                     pending = std::move(pending), then]() mutable {
+                      if (!pending.is_wanted()) return admission_.done(bytes);
+                      const Duration left = std::max<Duration>(deadline - loop_.now(), Duration(0));
+                      submit<Reply>(proposal, bytes, left, pending, then);
+                    });
+  }
+
+  /// The same for a call whose response is the operation's reply.
+  template <typename Reply>
+  void write(Proposal&& proposal, Duration within, Pending&& pending) {
+    propose<Reply>(std::move(proposal), within, std::move(pending),
+                   [](Pending applied, Reply&& reply) { applied.end(Answer(std::move(reply))); });
+  }
+
+ private:
+  /// An estimate of a log entry without its keys and values.
+  static constexpr std::size_t kEntryBytes = 256;
+
+  /// Moves from `proposal` and `pending`.
+  template <typename Reply, typename Then>
+  void submit(Proposal& proposal, std::size_t bytes, Duration within, Pending& pending, const Then& then) {
     pending.reached(Pending::Point::kProposed);
-    auto author = pending.author();
-    auto applied = [&context, bytes, then, pending = std::move(pending)](state::Reply reply) mutable {
-      context.writes.done(bytes);
+    const state::Stamp stamp = proposal.uses_session ? pending.options().stamp : state::Stamp();
+    std::optional<state::Author> author = pending.author();
+    if (author && author->user) author->reads = std::move(proposal.reads);
+    auto applied = [this, bytes, then, pending = std::move(pending)](state::Reply&& reply) mutable {
+      admission_.done(bytes);
       if (!pending.is_wanted()) return;
-      if (reply) pending.reached(Pending::Point::kApplied);
       if (!reply) return pending.end(fail(std::move(reply.error())));
-      Expected* const expected = std::get_if<Expected>(&*reply);
+      pending.reached(Pending::Point::kApplied);
+      Reply* const expected = std::get_if<Reply>(&*reply);
       if (!expected) return pending.end(fail(reused_sequence()));
       then(std::move(pending), std::move(*expected));
     };
-    const Duration left = std::max<Duration>(deadline - context.loop.now(), Duration(0));
-    context.node.propose(std::move(operation), stamp, left, std::move(applied), std::move(author));
-  };
-  context.writes.admit(options.connection(), bytes, std::move(write), has_priority);
-}
+    node_.propose(std::move(proposal.operation), stamp, within, std::move(applied), std::move(author));
+  }
+
+  Loop& loop_;
+  node::Node& node_;
+  WriteAdmission admission_;
+};
 
 }  // namespace holdfast::rpc

@@ -20,16 +20,17 @@ class WriteAdmission {
   explicit WriteAdmission(node::Executor& executor)
       : waiting_(executor, 1, [this] { return bytes_ < kMaxBytes; }) {}
 
-  /// Runs `write` now or when its turn comes. done() must follow once it has ended.
+  /// Returns: true if the write may start now. done() must follow once an admitted write has ended.
   /// A write with `is_release` passes the waiting writes of other owners.
-  template <typename Write>
-  void admit(node::FairTaskQueue::Owner owner, std::size_t bytes, Write&& write, bool is_release = false) {
-    if ((waiting_.empty() && bytes_ < kMaxBytes) ||
-        (is_release && !waiting_.has_tasks(owner) && ++passed_ <= kMaxPassingReleases)) {
-      bytes_ += bytes;
-      return write();
-    }
-    waiting_.add(owner, bytes, [this, bytes, write = std::forward<Write>(write)]() mutable {
+  bool try_admit(node::FairTaskQueue::Owner owner, std::size_t bytes, bool is_release) {
+    const bool is_admitted = (waiting_.empty() && bytes_ < kMaxBytes) ||
+                             (is_release && !waiting_.has_tasks(owner) && ++passed_ <= kMaxPassingReleases);
+    if (is_admitted) bytes_ += bytes;
+    return is_admitted;
+  }
+  /// Admits and runs `write` in its owner's turn.
+  void wait(node::FairTaskQueue::Owner owner, std::size_t bytes, Callback<void()> write) {
+    waiting_.add(owner, bytes, [this, bytes, write = std::move(write)]() mutable {
       bytes_ += bytes;
       passed_ = 0;
       write();

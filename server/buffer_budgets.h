@@ -7,7 +7,7 @@
 #include "base/logging.h"
 #include "net/buffer_budget.h"
 #include "net/event_loop.h"
-#include "rpc/service_context.h"
+#include "rpc/server_statistics.h"
 
 namespace holdfast::server {
 

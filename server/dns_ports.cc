@@ -149,7 +149,7 @@ void DnsPorts::start(rpc::ServiceContext& context, std::uint64_t seed) {
                                     .max_stale = given.max_stale,
                                     .seed = seed};
   if (!given.no_host_lookup) settings.look_up_host = std::bind_front(&HostCache::look_up, &hosts_);
-  responder_ = std::make_unique<dns::Responder>(context, std::move(settings), logging_);
+  responder_ = std::make_unique<dns::Responder>(context.protocols, std::move(settings), logging_);
   context.gate.warn_list().set_dns_caller(responder_->admit());
   logging_.write(LogLevel::kInfo, "serving_dns",
                  {{"name", context.identity.name},

@@ -51,7 +51,7 @@ void Protocols::set_cors(const std::vector<std::string>& origins) {
 
 std::unique_ptr<net::ServedConnection> Protocols::serve(net::Protocol spoken, net::Socket socket,
                                                         Callback<void()> closed) {
-  rpc::ServiceContext& context = api_server_.context();
+  rpc::ProtocolContext& context = api_server_.protocols();
   const rpc::http::Access access{.is_on_loopback = came_over_loopback(socket),
                                  .is_certified = socket.has_verified_certificate(),
                                  .host_names = host_names_,
@@ -81,7 +81,7 @@ std::unique_ptr<net::ServedConnection> Protocols::serve_pages(net::Socket socket
 std::unique_ptr<net::ServedConnection> Protocols::serve_http1(
     net::Socket socket, const rpc::http::Access& access, const std::shared_ptr<const rpc::Caller>& caller,
     Callback<void()> closed) {
-  auto routes = std::make_unique<rpc::http::Routes>(api_server_.context(), access, caller);
+  auto routes = std::make_unique<rpc::http::Routes>(api_server_.protocols(), access, caller);
   return std::make_unique<rpc::http::Http1Connection>(loop_, std::move(socket), std::move(routes),
                                                       std::move(closed));
 }
@@ -89,7 +89,7 @@ std::unique_ptr<net::ServedConnection> Protocols::serve_http1(
 std::unique_ptr<net::ServedConnection> Protocols::serve_http2(
     net::Socket socket, const rpc::http::Access& access, const std::shared_ptr<const rpc::Caller>& caller,
     Callback<void()> closed) {
-  rpc::ServiceContext& context = api_server_.context();
+  rpc::ProtocolContext& context = api_server_.protocols();
   auto routes = std::make_unique<rpc::http::Routes>(context, access, caller);
   const auto create_grpc = [&, accounts = socket.accounts()](net::Http2Service& http) {
     return kj::heap<rpc::etcd::GrpcService>(context, caller, access.is_encrypted, &http, accounts);
@@ -101,7 +101,7 @@ std::unique_ptr<net::ServedConnection> Protocols::serve_http2(
 
 std::shared_ptr<const rpc::Caller> Protocols::admit(const net::Socket& socket) {
   tls::Holder holder = socket.certificate_holder();
-  return api_server_.context().admit(
+  return api_server_.protocols().admit(
       {socket.remote().to_string(), std::move(holder.name), std::move(holder.names)});
 }
 

@@ -233,7 +233,7 @@ Result<void> Server::make_node() {
   node_options.wall_clock = unix_time;
   node_options.earliest_wall_time = kEarliestWallTime.time_since_epoch();
   node_options.busy_until = [this](Instant now) {
-    return api_server_ ? api_server_->context().overload.busy_until(now) : now;
+    return api_server_ ? api_server_->protocols().overload.busy_until(now) : now;
   };
   node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
@@ -274,9 +274,9 @@ void Server::make_api_server() {
   api_server_->context().server.traffic = &transport_->traffic();
   api_server_->context().server.buffer_use = [this] { return buffer_budgets_.use(); };
   api_server_->context().member_pattern = member_pattern(options_);
-  api_server_->context().consul = {.datacenter = options_.consul.datacenter,
-                                   .user = options_.consul.user,
-                                   .trusted_proxies = options_.consul.trusted_proxies};
+  api_server_->protocols().consul = {.datacenter = options_.consul.datacenter,
+                                     .user = options_.consul.user,
+                                     .trusted_proxies = options_.consul.trusted_proxies};
   std::vector<std::string> host_names;
   if (options_.advertise) host_names.push_back(options_.advertise->host);
   protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names), options_.allow_host);
@@ -295,13 +295,15 @@ void Server::start_probes() {
   for (const auto& addresses : {addresses_of(listeners_), addresses_of(page_listeners_), options_.dns.listen})
     settings.listening.insert(settings.listening.end(), addresses.begin(), addresses.end());
   settings.seed = random_seed();
-  probes_ = std::make_unique<rpc::ProbeScheduler>(api_server_->context(), std::move(runner), logging_,
-                                                  std::move(settings));
+  rpc::ServiceContext& context = api_server_->context();
+  const rpc::ProbeScheduler::Ports ports{context.loop,   *node_,  context.identity,
+                                         context.others, context, context.prober};
+  probes_ = std::make_unique<rpc::ProbeScheduler>(ports, std::move(runner), logging_, std::move(settings));
   probes_->start();
 }
 
 void Server::start_load_monitor() {
-  rpc::Overload& overload = api_server_->context().overload;
+  rpc::Overload& overload = api_server_->protocols().overload;
   overload.set_connections([this] { return to_clients_.count->value(); }, to_clients_.max_connections);
   load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_);
   connections_.protect_reserve([&overload] { return !overload.allows_idle_connections(); });

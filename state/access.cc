@@ -9,9 +9,6 @@ namespace holdfast::state {
 
 namespace {
 
-using How = Use::How;
-using What = Use::What;
-
 constexpr std::size_t kMostNamed = 3;
 constexpr std::size_t kCheckedSeparately = 500;  // for more names, merging the user's roles first is faster
 constexpr std::size_t kShownOfRight = 300;
@@ -169,10 +166,9 @@ Result<void> check_access(const Tables& tables, const Command& command) {
   Uses uses;
   uses.found.reserve(2);  // most commands use one name and their session
   std::visit(
-      [&uses](const auto& operation) {
-        // What has no rule of its own, a compaction for one, concerns everybody.
-        if constexpr (requires { uses.add(operation); }) {
-          uses.add(operation);
+      [&uses]<typename T>(const T& operation) {
+        if constexpr (requires { &OperationTraits<T>::add_uses; }) {
+          OperationTraits<T>::add_uses(operation, uses);
         } else {
           uses.cluster(How::kAdminister);
         }
@@ -181,78 +177,6 @@ Result<void> check_access(const Tables& tables, const Command& command) {
   for (const Right& read : command.author->reads) uses.keys(How::kRead, {read.begin, read.end});
   if (command.stamp.session) uses.found.push_back({How::kWrite, What::kSession, {}, command.stamp.session});
   return check_access(tables, command.author->user, uses.found);
-}
-
-void Uses::names(How how, What what, const std::string& name) {
-  found.push_back({how, what, name.empty() ? config::KeyRange::prefix("") : config::KeyRange::one(name)});
-}
-
-void Uses::attach(LeaseId id) {
-  if (id) lease(How::kWrite, id);
-}
-
-void Uses::add(const config::Put& put) {
-  found.push_back({How::kWrite, What::kKeys, config::KeyRange::one(put.key)});
-  attach(put.lease);
-}
-
-void Uses::add(const Transaction& transaction) {
-  for (const Compare& compare : transaction.compares) {
-    if (compare.target == Compare::Target::kLockToken) {
-      names(How::kRead, What::kLocks, compare.range.begin);
-    } else {
-      keys(How::kRead, compare.range);
-    }
-  }
-  for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
-    for (const Step& step : *steps) {
-      if (const auto* const nested = std::get_if<Transaction>(&step)) add(*nested);
-      if (const auto* const remove = std::get_if<DeleteStep>(&step)) keys(How::kWrite, remove->range);
-      if (const auto* const put = std::get_if<PutStep>(&step)) {
-        keys(How::kWrite, config::KeyRange::one(put->key));
-        attach(put->lease);
-      }
-    }
-  }
-}
-
-void Uses::add(const lock::Acquire& acquire) {
-  names(How::kWrite, What::kLocks, acquire.lock);
-  for (const std::string& other : acquire.also) names(How::kWrite, What::kLocks, other);
-  attach(acquire.lease);
-}
-
-void Uses::add(const RegisterInstance& wish) {
-  names(How::kWrite, What::kServices, wish.service);
-  attach(wish.instance.lease);
-}
-
-void Uses::add(const ChangeCatalog& change) {
-  if (std::holds_alternative<catalog::ReportProbes>(change.edit)) return cluster(How::kAdminister);
-  const auto* const registration = std::get_if<catalog::Register>(&change.edit);
-  if (registration == nullptr || registration->service.empty()) return any_of(How::kWrite, What::kServices);
-  names(How::kWrite, What::kServices, registration->service.front().name);
-}
-
-void Uses::add(const EditKeys& edit) {
-  for (const KeyEdit& one : edit.edits) {
-    keys(one.is_write() ? How::kWrite : How::kRead, one.range());
-    if (one.is_write() && one.session) found.push_back({How::kWrite, What::kSession, {}, one.session});
-  }
-  if (edit.edits.empty()) login();
-}
-
-void Uses::add(const auth::Change& change) {
-  if (!change.is_of_rights() || change.rights.empty()) return cluster(How::kAdminister);
-  for (const Right& right : change.rights) {
-    found.push_back({How::kAdminister,
-                     static_cast<What>(std::min(right.kind, Right::Kind::kCluster)),
-                     {right.begin, right.end}});
-  }
-}
-
-void Uses::add(const AddToken& token) {
-  if (token.password_hash.empty()) cluster(How::kAdminister);
 }
 
 }  // namespace holdfast::state

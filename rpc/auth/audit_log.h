@@ -51,9 +51,6 @@ class AuditLog {
   std::unordered_set<std::string> logged_logins_;  // by the log index that follows the token's secret
 };
 
-/// The user that a request authenticates with a password. Null for a request without a password.
-const std::string* password_user(const Request& request);
-
 /// The name of the user that makes a request, according to this member's state. Empty if there is no such
 /// user: an unknown name may be a password that was typed into the wrong field.
 /// `user`: the caller's ID, or zero if the caller has not been identified yet.

@@ -27,18 +27,16 @@ bool names_awaited_member(const Request& request, const raft::Membership& member
                                        });
 }
 
-bool is_write(const Request& request) { return Methods::kIfLost[request.index()] != IfLost::kReadAgain; }
-
 }  // namespace
 
 std::string host_of(const Caller& caller) { return caller.address.substr(0, caller.address.rfind(':')); }
 
-Gate::Gate(Loop& loop, const node::Node& node, ServiceContext& context)
+Gate::Gate(Loop& loop, const node::Node& node, CallLayer calls)
     : loop_(loop),
       node_(node),
       passwords_(loop),
       warn_list_(std::make_unique<WarnList>(loop, node, *this)),
-      renewals_(std::make_unique<CallSequence>(context)) {}
+      renewals_(std::make_unique<CallSequence>(calls)) {}
 Gate::~Gate() = default;
 
 void Gate::open(Secrets& secrets, LogSink& logging) {
@@ -95,8 +93,13 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
     if (token->lease && options.reach == Reach::kCluster) renew(token->lease);
     return caller.proven;
   }
-  if (const UserId user = local_user(caller.token_hash, request)) return user;
-  const bool outlasts = std::holds_alternative<KeepAlive>(request) || (caller.lasts && !is_write(request));
+  const Credentials accepted = credentials_of(request);
+  if (accepted == Credentials::kLocalLogin) {
+    const auto local = local_logins_.find(caller.token_hash);
+    if (local != local_logins_.end() && is_valid(local->second)) return local->second.user;
+  }
+  const bool outlasts =
+      accepted == Credentials::kExpiredToken || (caller.lasts && route_of(request).is_read());
   return outlasts ? caller.proven : UserId();
 }
 
@@ -145,12 +148,10 @@ auth::NameRanges Gate::readable(UserId user, Right::Kind kind) const {
 void Gate::filter(const Caller& caller, UserId user, const Request& request, Answer& answer) const {
   if (table().mode() == auth::Mode::kWarn) warn_list_->check_list(caller, user, request, answer);
   if (table().mode() != auth::Mode::kOn) return;
-  std::visit(
-      [&]<typename Method>(const Method&) {
-        if constexpr (RowOf<Method>::kFilter == Filter::kAfterRead)
-          Method::filter(node_, *this, user, std::get<typename RowOf<Method>::Answer>(answer));
-      },
-      request);
+  visit_method(request, [&]<typename Method>(const Method&) {
+    if constexpr (Method::Declaration::kFilter == Filter::kAfterRead)
+      Method::filter(node_, *this, user, std::get<ResponseOf<Method>>(answer));
+  });
 }
 
 void Gate::renew(LeaseId login) {
@@ -217,13 +218,6 @@ std::string Gate::add_local_login(UserId user, const std::string& password_hash)
 bool Gate::is_valid(const LocalLogin& login) const {
   const auth::User* const user = table().find(login.user);
   return loop_.now() < login.expires && user != nullptr && user->password_hash == login.password_hash;
-}
-
-UserId Gate::local_user(const std::string& token_hash, const Request& request) const {
-  const auto* const backup = std::get_if<MakeBackup>(&request);
-  if (!std::holds_alternative<ShowStatus>(request) && !(backup != nullptr && backup->serializable)) return {};
-  const auto found = local_logins_.find(token_hash);
-  return found != local_logins_.end() && is_valid(found->second) ? found->second.user : UserId();
 }
 
 void Gate::tell_wrong_password(const PasswordQueue::Source& source) {

@@ -12,6 +12,7 @@
 #include "node/node.h"
 #include "rpc/auth/password_queue.h"
 #include "rpc/auth/secrets.h"
+#include "rpc/call_layer.h"
 #include "rpc/call_options.h"
 #include "rpc/methods.h"
 
@@ -24,8 +25,8 @@ class WarnList;
 /// used here. Thread: the loop's.
 class Gate {
  public:
-  /// `context` is only used for the calls that renew logins.
-  Gate(Loop& loop, const node::Node& node, ServiceContext& context);
+  /// `calls` is used to renew logins.
+  Gate(Loop& loop, const node::Node& node, CallLayer calls);
   ~Gate();
   Gate(const Gate&) = delete;
   Gate& operator=(const Gate&) = delete;
@@ -52,7 +53,7 @@ class Gate {
   Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses) const;
   /// The names that the user may see in a list. Valid until the next change of a role.
   auth::NameRanges readable(UserId user, Right::Kind kind) const;
-  /// Applies the method's filter, if its row has Filter::kAfterRead. In warn mode, reports what any filter
+  /// Applies the method's filter, if it declares Filter::kAfterRead. In warn mode, reports what any filter
   /// would remove instead.
   void filter(const Caller& caller, UserId user, const Request& request, Answer& answer) const;
   /// The caller's login is in use for as long as the result lives. Owners: its watches and waits.
@@ -78,8 +79,6 @@ class Gate {
   };
 
   bool is_valid(const LocalLogin& login) const;
-  /// Zero if the token is not a valid local login, or if a local login does not permit the request.
-  UserId local_user(const std::string& token_hash, const Request& request) const;
   const auth::AccessToken* find_token(const std::string& hash) const;
   std::string hash_of(std::string_view token) const;
   void renew(LeaseId login);

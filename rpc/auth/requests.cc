@@ -1,15 +1,24 @@
 #include "rpc/auth/requests.h"
 
 #include <algorithm>
+#include <array>
+#include <functional>
 #include <utility>
 
 #include "base/text.h"
-#include "rpc/methods.h"
 #include "rpc/wire_size.h"
+#include "state/access.h"
 
 namespace holdfast::rpc {
 
 namespace {
+
+// In the order of auth::Change::Action. DO NOT CHANGE: programs read the audit log.
+constexpr auto kActionNames = std::to_array<std::string_view>(
+    {"add_user", "remove_user", "set_password", "revoke_tokens", "grant_roles", "revoke_roles", "add_names",
+     "remove_names", "add_role", "remove_role", "grant_permissions", "set_permissions", "revoke_permissions",
+     "enable", "warn", "disable"});
+static_assert(kActionNames.size() == static_cast<std::size_t>(auth::Change::Action::kDisable) + 1);
 
 /// The role root has every right, whatever it was granted.
 AuthView::Role view_of_role(const auth::AuthTable& table, const std::string& name) {
@@ -53,7 +62,24 @@ bool add_to_view(AuthView::Role role, Pager& pager, AuthView& view) {
 
 }  // namespace
 
-Result<AuthView> ShowAuth::read(const node::Node& node, const Gate& /*gate*/, UserId caller) const {
+void ChangeAuth::audit(AuditRecord& record) const {
+  using enum auth::Change::Action;
+  if (!change.is_of_mode()) record.resource((change.is_of_user() ? "user:" : "role:") + change.name);
+  AuditLine& line = record.details();
+  const auto action = static_cast<std::size_t>(change.action);
+  line.text("action", action < kActionNames.size() ? kActionNames[action] : "invalid");
+  const bool has_roles = change.action == kGrantRoles || change.action == kRevokeRoles;
+  line.list(has_roles ? "roles" : "names", change.items, std::identity());
+  line.list("permissions", change.rights, right_text);
+}
+
+void ShowAuth::add_uses(Uses& uses) const {
+  if (subject == Subject::kCaller) return uses.login();
+  if (subject > Subject::kRole) return uses.cluster(How::kAdminister);
+  uses.names(How::kRead, subject == Subject::kUser ? What::kUser : What::kRole, name);
+}
+
+Result<AuthView> ShowAuth::read(const node::Node& node, UserId caller) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const std::string& start = pager->start().name;
@@ -81,7 +107,6 @@ Result<AuthView> ShowAuth::read(const node::Node& node, const Gate& /*gate*/, Us
 }
 
 Result<RightVerdict> CheckRight::read(const node::Node& node) const {
-  if (auto valid = state::check_right(right); !valid) return fail(valid.error());
   const state::Tables& tables = node.machine().tables();
   const UserId id = tables.auth.id_of(user);
   if (!id) return auth::no_user(user);

@@ -5,16 +5,13 @@
 #include <vector>
 
 #include "auth/auth_table.h"
-#include "node/node.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 /// Logging in, and looking after users and roles.
 namespace holdfast::rpc {
 
-struct ServiceContext;
-class Gate;
-class Pending;
+class Loop;
 
 /// Letters, a dot, and the index of the entry that made it.
 struct IssuedToken {
@@ -29,28 +26,48 @@ struct LogIn {
   bool reuse = false;         ///< a login that this host got for the same password will do
   bool serializable = false;  ///< needs no quorum; see Gate::add_local_login()
 
+  using Declaration = Declare<"log_in", IssuedToken, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
+  void add_uses(Uses&) const {}
+  const std::string& password_user() const { return user; }
+  AuditCategory audit_category() const { return AuditCategory::kLogin; }
+  void audit(AuditRecord& record) const { record.own_user(); }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(Loop& loop, node::Node& node, Gate& gate, Proposer& proposer, Duration within,
+             Pending pending) const;
 };
 
 /// Ends the caller's token.
 struct LogOut {
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"log_out", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { uses.login(); }
+  void audit(AuditRecord& record) const { record.own_user(); }
+  void start(Proposer& proposer, Duration within, Pending pending) const;
 };
 
 struct IssueToken {
   std::string user;
   milliseconds ttl{0};
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"issue_token", IssuedToken, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const { record.resource("user:" + user); }
+  void start(const node::Node& node, Gate& gate, Proposer& proposer, Duration within, Pending pending) const;
 };
 
 struct ChangeAuth {
   auth::Change change;
   std::string password = {};  ///< becomes the change's hash; empty: none
 
+  using Declaration = Declare<"change_auth", state::Done, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { state::OperationTraits<auth::Change>::add_uses(change, uses); }
+  void audit(AuditRecord& record) const;
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(Loop& loop, node::Node& node, Gate& gate, Proposer& proposer, Duration within,
+             Pending pending) const;
 };
 
 /// A user's change of their own password. Errors: kWrongPassword, kNotEnabled, kOverloaded.
@@ -59,8 +76,15 @@ struct ChangePassword {
   std::string current_password;
   std::string new_password;
 
+  using Declaration =
+      Declare<"change_password", state::Done, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return {AnsweredBy::kLeader, IfLost::kUnknown, Consistency::kLinearizable}; }
+  void add_uses(Uses&) const {}  // the current password authenticates the user
+  const std::string& password_user() const { return user; }
+  void audit(AuditRecord& record) const { record.own_user(); }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(Loop& loop, node::Node& node, Gate& gate, Proposer& proposer, Duration within,
+             Pending pending) const;
 };
 
 struct AuthView {
@@ -89,8 +113,11 @@ struct ShowAuth {
   std::optional<Page> page = {};  ///< of users, of roles, or of one user's roles
   bool serializable = false;
 
+  using Declaration = Declare<"show_auth", AuthView, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
+  void add_uses(Uses& uses) const;
   std::size_t cost() const { return kCostOfPage; }
-  Result<AuthView> read(const node::Node& node, const Gate& gate, UserId caller) const;
+  Result<AuthView> read(const node::Node& node, UserId caller) const;
 };
 
 struct RightVerdict {
@@ -103,6 +130,10 @@ struct CheckRight {
   std::string user;
   Right right;
 
+  using Declaration = Declare<"check_right", RightVerdict, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember); }
+  void add_uses(Uses& uses) const { uses.names(How::kRead, What::kUser, user); }
+  Result<void> validate() const { return state::check_right(right); }
   Result<RightVerdict> read(const node::Node& node) const;
 };
 

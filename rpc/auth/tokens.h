@@ -4,13 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "node/node.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
-
-class Pending;
 
 struct TokenList {
   struct Token {
@@ -28,7 +25,21 @@ struct ListTokens {
   std::string user;
   std::optional<Page> page = {};
 
-  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"list_tokens", TokenList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kLeader); }
+  void add_uses(Uses& uses) const { uses.names(How::kRead, What::kUser, user); }
+  std::size_t cost() const { return kCostOfPage; }
+  Result<TokenList> read(const node::Node& node, const CallOptions& options) const;
+};
+
+template <>
+struct Write<state::RevokeToken>
+    : DeclareWrite<"revoke_token", state::RevokeToken, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const {
+    if (record.succeeded())
+      record.details().text("token_id", request.id);  // a rejected ID may be a pasted token
+  }
 };
 
 }  // namespace holdfast::rpc

@@ -221,18 +221,15 @@ void WarnList::add_denial(const Caller& caller, UserId user, const Error& denial
 void WarnList::check_list(const Caller& caller, UserId user, const Request& request, const Answer& answer) {
   const state::Tables& tables = node_.machine().tables();
   if (tables.auth.find(user) == nullptr) return;  // the request itself would be denied
-  std::visit(
-      [&]<typename Method>(const Method&) {
-        using MethodRow = RowOf<Method>;
-        if constexpr (MethodRow::kFilter != Filter::kNone) {
-          if (const auto hidden = HiddenItem(tables, user).in(std::get<typename MethodRow::Answer>(answer))) {
-            add_recent(caller, user,
-                       "may not read " + hidden->substr(0, kMaxPermissionBytes) + ", which the response to " +
-                           std::string(MethodRow::kName) + " would omit");
-          }
-        }
-      },
-      request);
+  visit_method(request, [&]<typename Method>(const Method&) {
+    if constexpr (Method::Declaration::kFilter != Filter::kNone) {
+      if (const auto hidden = HiddenItem(tables, user).in(std::get<ResponseOf<Method>>(answer))) {
+        add_recent(caller, user,
+                   "may not read " + hidden->substr(0, kMaxPermissionBytes) + ", which the response to " +
+                       std::string(Method::Declaration::kName) + " would omit");
+      }
+    }
+  });
 }
 
 void WarnList::add_recent(const Caller& caller, UserId user, const std::string& reason) {

@@ -23,9 +23,9 @@ struct PromisedCall {
 
 class AskedCall final : public Call {
  public:
-  AskedCall(kj::PromiseFulfiller<Result<Answer>>& fulfiller, ServiceContext& context, Request request,
+  AskedCall(kj::PromiseFulfiller<Result<Answer>>& fulfiller, const CallLayer& layer, Request request,
             const CallOptions& options)
-      : Call(context, std::move(request), options, nullptr), fulfiller_(fulfiller) {
+      : Call(layer, std::move(request), options, nullptr), fulfiller_(fulfiller) {
     start();
   }
   ~AskedCall() noexcept override {}
@@ -45,12 +45,12 @@ bool is_worth_delaying(const Answer& answer, capnp::MessageSize size) {
           std::holds_alternative<node::ChangesPage>(answer));
 }
 
-kj::Promise<Result<Answer>> ask(ServiceContext& context, Request request, const CallOptions& options) {
-  return net::new_adapted_promise<Result<Answer>, AskedCall>(context, std::move(request), options);
+kj::Promise<Result<Answer>> ask(const CallLayer& layer, Request request, const CallOptions& options) {
+  return net::new_adapted_promise<Result<Answer>, AskedCall>(layer, std::move(request), options);
 }
 
 ApiCall::ApiCall(kj::PromiseFulfiller<void>& fulfiller, net::DirectCall* direct, ClientConnection& connection,
-                 const ApiMethod& method, Request request, const CallOptions& options, RawContext context)
+                 const ApiMethod& method, Request&& request, const CallOptions& options, RawContext context)
     : Call(connection.context, std::move(request), options, &connection.writes),
       fulfiller_(fulfiller),
       direct_(direct),

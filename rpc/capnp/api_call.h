@@ -14,7 +14,7 @@ class ApiCall final : public Call {
  public:
   /// `direct` is the fulfiller, if the call came past the RPC system; else null.
   ApiCall(kj::PromiseFulfiller<void>& fulfiller, net::DirectCall* direct, ClientConnection& connection,
-          const ApiMethod& method, Request request, const CallOptions& options, RawContext context);
+          const ApiMethod& method, Request&& request, const CallOptions& options, RawContext context);
   ~ApiCall() noexcept override {}  // what KJ's types throw when they are destroyed is a bug here
 
  private:
@@ -35,7 +35,7 @@ class ApiCall final : public Call {
 bool is_worth_delaying(const Answer& answer, capnp::MessageSize size);
 
 /// Asks the call layer for something on the way to another answer.
-kj::Promise<Result<Answer>> ask(ServiceContext& context, Request request, const CallOptions& options);
+kj::Promise<Result<Answer>> ask(const CallLayer& layer, Request request, const CallOptions& options);
 
 /// Carries out a call of that method: by `direct`, if that is not null, which then has it; else by what is
 /// returned.

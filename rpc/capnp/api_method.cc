@@ -69,7 +69,6 @@ CallOptions options_of(const ClientConnection& connection, schema::Call::Reader 
   options.caller = call.hasToken()
                        ? connection.context.gate.with_token(connection.caller, call.getToken().cStr())
                        : connection.caller;
-  options.protocol = connection.protocol;
   return options;
 }
 

@@ -13,12 +13,12 @@ ApiServer::ApiServer(net::EventLoop& loop, node::Node& node, Identity identity, 
     : loop_(loop),
       others_(loop, loop_, node, logging, member_calls, std::move(to_members)),
       context_(loop_, node, std::move(identity), std::move(data_directory), others_, limits) {
-  context_.pacing = &pacing_;
-  if (member_calls) member_call_server_.emplace(context_, *member_calls);
+  protocols().pacing = &pacing_;
+  if (member_calls) member_call_server_.emplace(protocols(), *member_calls);
 }
 
-net::Offer ApiServer::offer(std::shared_ptr<const Caller> caller, Protocol protocol) {
-  return offer_api(kj::refcounted<ClientConnection>(context_, std::move(caller), protocol));
+net::Offer ApiServer::offer(std::shared_ptr<const Caller> caller) {
+  return offer_api(kj::refcounted<ClientConnection>(protocols(), std::move(caller)));
 }
 
 void ApiServer::stop() {

@@ -52,10 +52,11 @@ class ApiServer {
             DataDirectory data_directory = {}, node::MemberCalls* member_calls = nullptr,
             net::Encryption to_members = {}, const RequestLimits& limits = {});
 
-  /// What a connection of `caller`, whom context() has admitted, is offered.
-  net::Offer offer(std::shared_ptr<const Caller> caller, Protocol protocol = Protocol::kCapnp);
-  /// For other protocols that are served beside this one.
+  /// What a connection of `caller`, whom protocols() has admitted, is offered.
+  net::Offer offer(std::shared_ptr<const Caller> caller);
   ServiceContext& context() { return context_; }
+  /// For the other protocols, which are served alongside this one.
+  ProtocolContext& protocols() { return context_.protocols; }
   /// The node is stopping: calls that wait for as long as it takes are refused.
   void stop();
 

@@ -29,7 +29,7 @@ struct OperationMethod {
   using Params = ParamsType;
   using Results = ResultsType;
   using Request = Operation;
-  using Reply = typename RowOf<Operation>::Answer;
+  using Reply = ResponseOf<Operation>;
 
   static Result<Operation> read(typename Params::Reader params) {
     Result<state::Command> command = state::decode(Blob(view_of(params.getCommand())));

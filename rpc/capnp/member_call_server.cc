@@ -29,7 +29,7 @@ class MemberCallServer::ServedCall final : public Call {
   node::MemberCalls::Answered done_;
 };
 
-MemberCallServer::MemberCallServer(ServiceContext& context, node::MemberCalls& calls)
+MemberCallServer::MemberCallServer(ProtocolContext& context, node::MemberCalls& calls)
     : context_(context), calls_(calls) {
   calls_.serve([this](MemberId from, const Blob& bytes, node::MemberCalls::Answered answered) {
     return serve(from, bytes, std::move(answered));

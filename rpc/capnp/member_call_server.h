@@ -7,14 +7,14 @@
 
 #include "node/lifetime.h"
 #include "node/ports/member_calls.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
 
 namespace holdfast::rpc {
 
 /// Answers the calls that other members pass on. Thread: the loop's.
 class MemberCallServer {
  public:
-  MemberCallServer(ServiceContext& context, node::MemberCalls& calls);
+  MemberCallServer(ProtocolContext& context, node::MemberCalls& calls);
   ~MemberCallServer();
   MemberCallServer(const MemberCallServer&) = delete;
   MemberCallServer& operator=(const MemberCallServer&) = delete;
@@ -26,7 +26,7 @@ class MemberCallServer {
   /// Destroys it, but not from inside what it called.
   void drop_soon(std::uint64_t number);
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   node::MemberCalls& calls_;
   std::uint64_t last_ = 0;
   std::unordered_map<std::uint64_t, std::unique_ptr<ServedCall>> under_way_;

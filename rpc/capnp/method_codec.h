@@ -23,7 +23,7 @@ struct MethodCodec {
   using Params = typename M::Params;
   using Results = typename M::Results;
   using MethodRequest = typename M::Request;
-  using Answered = typename RowOf<MethodRequest>::Answer;
+  using Answered = ResponseOf<MethodRequest>;
 
   static MethodRequest&& with_page(MethodRequest&& asked, [[maybe_unused]] typename Params::Reader params) {
     if constexpr (requires { params.getPage(); }) {

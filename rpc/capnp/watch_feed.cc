@@ -20,7 +20,7 @@ class KeysFeed final : public WatchFeed {
  public:
   using WatchFeed::WatchFeed;
 
-  Result<std::shared_ptr<EncodedEvent>> next(ServiceContext& context) override {
+  Result<std::shared_ptr<EncodedEvent>> next(ProtocolContext& context) override {
     if (!is_inside_batch()) take_batch(context);
     if (events_) return next_of_batch(context);
     if (ended_) return fail(*ended_);
@@ -29,7 +29,7 @@ class KeysFeed final : public WatchFeed {
   bool is_inside_batch() const override { return events_ || ended_; }
 
  private:
-  void take_batch(ServiceContext& context) {
+  void take_batch(ProtocolContext& context) {
     node::ConfigBatch batch = watch().take_keys(kWatchBatchBytes);
     after_batch_ = batch.next;
     ended_ = std::move(batch.ended);
@@ -40,14 +40,14 @@ class KeysFeed final : public WatchFeed {
 
   /// A watch that has scanned the history without a match reports its position once. Otherwise it would
   /// repeat the scan on the next member, starting from an old epoch.
-  bool has_just_caught_up(const ServiceContext& context) {
+  bool has_just_caught_up(const ProtocolContext& context) {
     return !std::exchange(is_caught_up_, after_batch_ > context.revision()) && is_caught_up_ &&
            resume_at_ < after_batch_;
   }
 
   /// As many of the batch's changes as fit in one message. If the event ends inside a revision, the client
   /// must resume from that revision.
-  std::shared_ptr<EncodedEvent> next_of_batch(ServiceContext& context) {
+  std::shared_ptr<EncodedEvent> next_of_batch(ProtocolContext& context) {
     auto event = encode_event(*events_, sent_of_batch_);
     auto params = event->call.params().getAs<schema::Config::Watcher::ChangesParams>();
     sent_of_batch_ += params.getChanges().size();
@@ -57,7 +57,7 @@ class KeysFeed final : public WatchFeed {
     const Revision seen = is_last ? resume_at_.previous() : changes[sent_of_batch_ - 1].revision();
     params.setMore(!is_last && seen == resume_at_);
     params.setNextRevision(resume_at_.value());
-    params.setEpoch(position_at(context, seen).epoch);
+    params.setEpoch(context.epoch_at(seen));
     if (is_last) events_.reset();
     return event;
   }
@@ -76,7 +76,7 @@ class InstancesFeed final : public WatchFeed {
  public:
   using WatchFeed::WatchFeed;
 
-  Result<std::shared_ptr<EncodedEvent>> next(ServiceContext& context) override {
+  Result<std::shared_ptr<EncodedEvent>> next(ProtocolContext& context) override {
     node::RegistryBatch batch = watch().take_instances(kWatchBatchBytes);
     if (batch.ended) return fail(*std::move(batch.ended));
     Digest lost;
@@ -113,7 +113,7 @@ kj::Promise<OpenedFeed> feed_of(kj::Promise<Result<Answer>> opening, const Posit
 
 }  // namespace
 
-kj::Promise<OpenedFeed> open_feed(ServiceContext& context, WatchKeys request, const CallOptions& options) {
+kj::Promise<OpenedFeed> open_feed(ProtocolContext& context, WatchKeys request, const CallOptions& options) {
   if (request.options.from) return feed_of<KeysFeed>(ask(context, std::move(request), options));
   return ask(context, NewestRevision{}, options)
       .then([&context, request = std::move(request),
@@ -125,7 +125,8 @@ kj::Promise<OpenedFeed> open_feed(ServiceContext& context, WatchKeys request, co
       });
 }
 
-kj::Promise<OpenedFeed> open_feed(ServiceContext& context, WatchService request, const CallOptions& options) {
+kj::Promise<OpenedFeed> open_feed(ProtocolContext& context, WatchService request,
+                                  const CallOptions& options) {
   return feed_of<InstancesFeed>(ask(context, std::move(request), options));
 }
 

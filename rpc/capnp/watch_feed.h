@@ -21,7 +21,7 @@ class WatchFeed {
 
   /// Returns: null if there is no event now. The event is shared, so it must be sent before any other feed
   /// runs. Errors: the reason why the watch has ended.
-  virtual Result<std::shared_ptr<EncodedEvent>> next(ServiceContext& context) = 0;
+  virtual Result<std::shared_ptr<EncodedEvent>> next(ProtocolContext& context) = 0;
   /// Whether next() continues the current batch instead of taking a new batch.
   virtual bool is_inside_batch() const { return false; }
 
@@ -36,8 +36,8 @@ class WatchFeed {
 using OpenedFeed = Result<std::unique_ptr<WatchFeed>>;
 
 /// Without a start revision, the watch starts after every write that was acknowledged before this call.
-kj::Promise<OpenedFeed> open_feed(ServiceContext& context, WatchKeys request, const CallOptions& options);
-kj::Promise<OpenedFeed> open_feed(ServiceContext& context, WatchService request, const CallOptions& options);
+kj::Promise<OpenedFeed> open_feed(ProtocolContext& context, WatchKeys request, const CallOptions& options);
+kj::Promise<OpenedFeed> open_feed(ProtocolContext& context, WatchService request, const CallOptions& options);
 
 WatchKeys read_keys_watch(schema::Config::Range0::Reader range, Revision from, schema::Position::Reader seen,
                           schema::Config::WatchOptions::Reader options);

@@ -4,7 +4,7 @@
 
 namespace holdfast::rpc {
 
-WatchSender::WatchSender(ServiceContext& context, std::unique_ptr<WatchFeed> feed)
+WatchSender::WatchSender(ProtocolContext& context, std::unique_ptr<WatchFeed> feed)
     : context_(context), feed_(std::move(feed)) {
   feed_->watch().tell(*this);
 }

@@ -18,7 +18,7 @@ class WatchSender : private Watch::Listener {
 
  protected:
   /// The sender starts paused.
-  WatchSender(ServiceContext& context, std::unique_ptr<WatchFeed> feed);
+  WatchSender(ProtocolContext& context, std::unique_ptr<WatchFeed> feed);
   ~WatchSender() = default;
 
   /// Checks for an event in a later turn.
@@ -41,7 +41,7 @@ class WatchSender : private Watch::Listener {
 
   void ready() override;
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   std::unique_ptr<WatchFeed> feed_;  // null: closed
   bool is_paused_ = true;
   bool has_new_batch_ = false;

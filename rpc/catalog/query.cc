@@ -4,8 +4,9 @@
 
 #include "base/letter_case.h"
 #include "node/watch/change_tracker.h"
+#include "rpc/auth/gate.h"
+#include "rpc/catalog/view_cache.h"
 #include "rpc/catalog/views.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -116,28 +117,42 @@ std::string QueryCatalog::topic() const {
   }
 }
 
-Result<CatalogAnswer> QueryCatalog::read(ServiceContext& context, UserId user) const {
-  const state::Machine& machine = context.node.machine();
+/// A read of a service, or of a range without readable names, is rejected, so that a missing permission is
+/// not an empty list.
+void QueryCatalog::add_uses(Uses& uses) const {
+  if (kind == Kind::kKey) return uses.keys(How::kRead, key_range());
+  if (reads_keys()) return uses.any_of(How::kRead, What::kKeys, key_range());
+  if (kind == Kind::kService) return uses.names(How::kRead, What::kServices, name);
+  uses.login();
+}
+
+node::Subject QueryCatalog::waits_for(SubjectStorage& storage) const {
+  if (reads_keys()) return storage.keys(key_range());
+  return {node::Subject::Kind::kCatalog, nullptr, storage.name = topic()};
+}
+
+Result<CatalogAnswer> QueryCatalog::read(node::Node& node, const Gate& gate, ViewCache& views,
+                                         UserId user) const {
+  const state::Machine& machine = node.machine();
   ViewCache::Entry unshared;
   // The users who may read all keys of a range share its view.
   const bool is_filtered =
       !reads_keys() ||
       (machine.auth().mode() == auth::Mode::kOn &&
        !state::has_access(machine.tables(), user, {Use::How::kRead, Use::What::kKeys, key_range()}));
-  ViewCache::Entry& entry = is_worth_sharing(*this)
-                                ? context.views[{kind, name, separator, is_filtered ? user : UserId()}]
-                                : unshared;
+  ViewCache::Entry& entry =
+      is_worth_sharing(*this) ? views[{kind, name, separator, is_filtered ? user : UserId()}] : unshared;
   const Revision index = entry.view && entry.revision == machine.revision()
                              ? entry.index
-                             : std::max(index_of(*this, context.node), Revision(1));
+                             : std::max(index_of(*this, node), Revision(1));
   const bool shows_outputs =
       kind == Kind::kService || kind == Kind::kChecks || kind == Kind::kNode || kind == Kind::kAgent;
   const bool has_old_outputs = shows_outputs && entry.check_changes != machine.catalog().check_changes();
   if (!entry.view || entry.index != index || entry.auth_revision != machine.auth().revision() ||
       (has_old_outputs && !is_blocking)) {
     const Right::Kind names = reads_keys() ? Right::Kind::kKeys : Right::Kind::kServices;
-    Result<CatalogView> view = build_view(
-        *this, context.node, is_filtered ? context.gate.readable(user, names) : auth::NameRanges::all());
+    Result<CatalogView> view =
+        build_view(*this, node, is_filtered ? gate.readable(user, names) : auth::NameRanges::all());
     if (!view) return fail(std::move(view).error());
     entry = {std::make_shared<const CatalogView>(*std::move(view)),
              index,
@@ -146,7 +161,7 @@ Result<CatalogAnswer> QueryCatalog::read(ServiceContext& context, UserId user) c
              machine.auth().revision()};
   }
   entry.revision = machine.revision();
-  return CatalogAnswer{entry.view, machine.revision(), index, context.node.freshness().leaderless};
+  return CatalogAnswer{entry.view, machine.revision(), index, node.freshness().leaderless};
 }
 
 }  // namespace holdfast::rpc

@@ -8,14 +8,14 @@
 #include <utility>
 #include <vector>
 
-#include "base/result.h"
 #include "config/config_table.h"
 #include "registry/catalog/records.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class ViewCache;
 
 struct NodeView {
   catalog::Shared<catalog::Node> node;
@@ -93,8 +93,14 @@ struct QueryCatalog {
   /// The index that the result depends on, as a catalog::topic_key(). Requires: !reads_keys().
   std::string topic() const;
 
+  using Declaration =
+      Declare<"query_catalog", CatalogAnswer, level::kFirst, Limits::kMessageSize, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember, serializable); }
+  void add_uses(Uses& uses) const;
+  node::Subject waits_for(SubjectStorage& storage) const;
+  static constexpr bool kSetsChanged = true;
   std::size_t cost() const { return kind == Kind::kKey ? 1 : kCostOfPage; }
-  Result<CatalogAnswer> read(ServiceContext& context, UserId user) const;
+  Result<CatalogAnswer> read(node::Node& node, const Gate& gate, ViewCache& views, UserId user) const;
 };
 
 /// The name of the node that stands for an address: "10-0-0-7".

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "net/buffer_budget.h"
-#include "rpc/response_budget.h"
 
 namespace holdfast::rpc::consul {
 
@@ -20,10 +19,10 @@ constexpr std::size_t kMaxSharedBytes = 64 << 20;
 // What a view keeps alive for each of its items.
 constexpr std::size_t kViewItemBytes = 128;
 
-bool may_share_more(const ServiceContext& context) {
+bool may_share_more(const ProtocolContext& context) {
   const std::size_t bytes = *context.views.encoded_bytes();
   return bytes < kAlwaysSharedBytes ||
-         bytes < std::min(kMaxSharedBytes, response_budget(context).limit_bytes / 4);
+         bytes < std::min(kMaxSharedBytes, context.response_budget().limit_bytes / 4);
 }
 
 /// A shared text, which counts toward the member's limit.
@@ -53,7 +52,7 @@ class ListingCursor {
  private:
   void extend(ViewEncoding& encoding) const;
 
-  const ServiceContext& context_;
+  const ProtocolContext& context_;
   const catalog::Shared<CatalogView> view_;
   const Listing listing_;
   std::shared_ptr<ViewEncoding> encoding_;

@@ -41,7 +41,7 @@ struct Responder::Pending {
   Send send;
 };
 
-Responder::Responder(ServiceContext& context, Settings settings, LogSink& logging)
+Responder::Responder(ProtocolContext& context, Settings settings, LogSink& logging)
     : context_(context),
       settings_(std::move(settings)),
       logging_(logging),

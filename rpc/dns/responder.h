@@ -21,7 +21,7 @@
 
 namespace holdfast::rpc {
 struct Caller;
-struct ServiceContext;
+class ProtocolContext;
 class CallSequence;
 }  // namespace holdfast::rpc
 
@@ -48,7 +48,7 @@ class Responder {
   /// Gets the reply, once and maybe at once; an empty one if there is none.
   using Send = Callback<void(std::string reply)>;
 
-  Responder(ServiceContext& context, Settings settings, LogSink& logging);
+  Responder(ProtocolContext& context, Settings settings, LogSink& logging);
   ~Responder();
   Responder(const Responder&) = delete;
   Responder& operator=(const Responder&) = delete;
@@ -84,7 +84,7 @@ class Responder {
   /// Each warning is written once a minute at most.
   bool is_warning_due(const std::string& subject);
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const Settings settings_;
   LogSink& logging_;
   const Instant started_;

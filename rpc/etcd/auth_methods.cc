@@ -140,8 +140,8 @@ struct AuthTranslation {
   using EtcdRequest = In;
   using Answered = Out;
 
-  static Outcome<Request> read(const In& in, const ServiceContext&) { return auth_request(in); }
-  static void write(const Answer& answer, const ServiceContext& context, Out& out) {
+  static Outcome<Request> read(const In& in) { return auth_request(in); }
+  static void write(const Answer& answer, const ProtocolContext& context, Out& out) {
     write_header(context, *out.mutable_header());
     write_auth(answer, out);
   }

@@ -13,7 +13,7 @@ namespace holdfast::rpc::etcd {
 class CountedCall {
  public:
   /// `timeout`: the caller's.
-  CountedCall(ServiceContext& context, const Method& method, std::optional<Duration> timeout = {})
+  CountedCall(ProtocolContext& context, const Method& method, std::optional<Duration> timeout = {})
       : context_(context),
         counters_(context.counters.grpc[&method]),
         begun_(context.loop.recent()),
@@ -52,7 +52,7 @@ class CountedCall {
   }
 
  private:
-  ServiceContext& context_;
+  ProtocolContext& context_;
   GrpcCounters& counters_;
   const Instant begun_;
   const Duration patience_;

@@ -30,7 +30,7 @@ class LeaderObserver final : public Work, private Watch::Listener {
   void tell(const config::KeyValue& leader, Revision revision);
   void end(const Status& status);
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const CallOptions options_;
   const std::string name_;
@@ -151,7 +151,7 @@ class Campaign final : public MutexCall {
     responder.send(out);
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const std::string name_;
 };
 
@@ -172,12 +172,12 @@ struct Proclaim {
   using EtcdRequest = api::ProclaimRequest;
   using Answered = api::ProclaimResponse;
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (!asked.has_leader()) return refuse(kNoLeaderKey);
     const LeaseId lease(static_cast<std::uint64_t>(asked.leader().lease()));
     return if_elected(asked.leader(), state::PutStep{asked.leader().key(), Blob(asked.value()), lease});
   }
-  static Status write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static Status write(Answer& answer, const ProtocolContext& context, Answered& out) {
     const auto& done = std::get<TransactionAnswer>(answer);
     write_header(context, done.revision, *out.mutable_header());
     return done.succeeded ? Status() : kNotLeader.status();
@@ -189,11 +189,11 @@ struct Resign {
   using EtcdRequest = api::ResignRequest;
   using Answered = api::ResignResponse;
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (!asked.has_leader()) return refuse(kNoLeaderKey);
     return if_elected(asked.leader(), state::DeleteStep{config::KeyRange::one(asked.leader().key())});
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     write_header(context, std::get<TransactionAnswer>(answer).revision, *out.mutable_header());
   }
 };
@@ -202,10 +202,8 @@ struct Leader {
   using EtcdRequest = api::LeaderRequest;
   using Answered = api::LeaderResponse;
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
-    return first_of(asked.name());
-  }
-  static Status write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static Outcome<Request> read(const EtcdRequest& asked) { return first_of(asked.name()); }
+  static Status write(Answer& answer, const ProtocolContext& context, Answered& out) {
     const auto& page = std::get<RangePage>(answer);
     if (page.entries.empty()) return kNoLeader.status();
     write_header(context, page.revision, *out.mutable_header());

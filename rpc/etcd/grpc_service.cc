@@ -79,7 +79,7 @@ std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, 
       context_, context_.gate.with_token(caller_of(head), token_in(head), method->outlasts_token()),
       parse_grpc_timeout(head.find("grpc-timeout")), head.find("hasleader") == "true", is_encrypted_};
   // A stream waits for a leader as long as one that is there may: etcd's clients take this answer for final.
-  if (invocation.needs_leader && !method->is_stream() && lacks_leader(context_)) {
+  if (invocation.needs_leader && !method->is_stream() && context_.cluster_monitor.lacks_leader()) {
     refuse_grpc(stream, refusals::kNoLeader.status());
     return std::make_unique<Answered>(stream);
   }

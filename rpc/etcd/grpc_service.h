@@ -22,7 +22,7 @@ class GrpcCall;
 class GrpcService final : public net::Http2Service {
  public:
   /// `is_encrypted`: the connection. `other`: answers requests that are not gRPC's; outlives this, if any.
-  GrpcService(ServiceContext& context, std::shared_ptr<const Caller> caller, bool is_encrypted,
+  GrpcService(ProtocolContext& context, std::shared_ptr<const Caller> caller, bool is_encrypted,
               net::Http2Service* other, const net::BufferAccounts& accounts = {})
       : context_(context),
         caller_(std::move(caller)),
@@ -45,7 +45,7 @@ class GrpcService final : public net::Http2Service {
  private:
   std::shared_ptr<const Caller> caller_of(const net::HttpHead& head) const;
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const std::shared_ptr<const Caller> caller_;
   const bool is_encrypted_;
   net::Http2Service* const other_;

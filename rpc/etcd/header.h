@@ -9,13 +9,13 @@
 #include "config/config_table.h"
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/mvcc.pb.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
 
 namespace holdfast::rpc::etcd {
 
 /// What begins every answer. `revision`: of a write its own, not the newest one when it is answered: clients
 /// take it for their key's mod_revision.
-inline void write_header(const ServiceContext& context, Revision revision,
+inline void write_header(const ProtocolContext& context, Revision revision,
                          ::etcdserverpb::ResponseHeader& out) {
   out.set_cluster_id(context.identity.cluster.value());
   out.set_member_id(context.identity.member.value());
@@ -24,7 +24,7 @@ inline void write_header(const ServiceContext& context, Revision revision,
 }
 /// For a response without a revision of its own. The header is not below any write that was acknowledged
 /// before a linearizable request, also if this member has forwarded the request and lags behind.
-inline void write_header(const ServiceContext& context, ::etcdserverpb::ResponseHeader& out) {
+inline void write_header(const ProtocolContext& context, ::etcdserverpb::ResponseHeader& out) {
   write_header(context, context.read_fence.newest_known(), out);
 }
 

@@ -14,11 +14,11 @@ struct Check {
   using Answered = health::HealthCheckResponse;
 
   /// The empty service stands for the whole server.
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (!asked.service().empty()) return refuse(Status{Code::kNotFound, "unknown service"});
     return CheckHealth{};
   }
-  static void write(const Answer& found, const ServiceContext&, Answered& answer) {
+  static void write(const Answer& found, const ProtocolContext&, Answered& answer) {
     answer.set_status(std::get<Health>(found).is_stopping ? health::HealthCheckResponse::NOT_SERVING
                                                           : health::HealthCheckResponse::SERVING);
   }

@@ -15,7 +15,6 @@
 #include "rpc/etcd/transaction_conversions.h"
 #include "rpc/etcd/translated_call.h"
 #include "rpc/reads/whole_reads.h"
-#include "rpc/response_budget.h"
 
 /// KV. What nearly all calls ask for is one request of the call layer; all else goes the longer way.
 namespace holdfast::rpc::etcd {
@@ -45,7 +44,7 @@ class TransactionCall final : public Work, private Call {
     auto& done = std::get<TransactionAnswer>(*answer);
     if (!WholeTransaction::may_lack(done)) return tell(std::move(done));
     // The response is not streamed, and up to four copies of it exist while it is encoded.
-    max_bytes_ = response_budget(context_).limit_bytes / 4;
+    max_bytes_ = context_.response_budget().limit_bytes / 4;
     const std::size_t max_keys = max_bytes_ / sizeof(config::KeyValue);
     whole_.emplace(
         context_, asked(), std::move(done), options_, max_keys, [this](Result<TransactionAnswer> whole) {
@@ -77,7 +76,7 @@ class TransactionCall final : public Work, private Call {
     responder_.end({});
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const CallOptions options_;
   const std::vector<RangeQuery> queries_;
@@ -155,7 +154,7 @@ class RangeCall final : public Work {
                     query_.get.serializable ? context_.revision() : context_.read_fence.newest_known());
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const RangeQuery query_;
   RangePage page_;
@@ -226,7 +225,7 @@ class CompactionCall final : public Work {
     responder_.end({});
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const CallOptions options_;
   const std::int64_t revision_;
@@ -246,7 +245,7 @@ struct PlainGet {
            asked.max_mod_revision() == 0 && asked.min_create_revision() == 0 &&
            asked.max_create_revision() == 0;
   }
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     GetRange get;
     get.range = config::KeyRange::one(asked.key());
@@ -255,7 +254,7 @@ struct PlainGet {
     get.serializable = asked.serializable();
     return Request(std::move(get));
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     const auto& page = std::get<RangePage>(answer);
     write_header(context, page.revision, *out.mutable_header());
     out.set_count(static_cast<std::int64_t>(page.count));
@@ -270,12 +269,12 @@ struct PlainPut {
   static bool is(const EtcdRequest& asked) {
     return !asked.prev_kv() && !asked.ignore_value() && !asked.ignore_lease();
   }
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     const LeaseId lease(static_cast<std::uint64_t>(asked.lease()));
     return Request(config::Put{asked.key(), Blob(asked.value()), lease, {}});
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     write_header(context, std::get<state::Done>(answer).revision, *out.mutable_header());
   }
 };
@@ -289,11 +288,11 @@ struct PlainDelete {
     const std::string& end = asked.range_end();
     return !asked.prev_kv() && (end.empty() || asked.key() < end || range_of({}, end).end.empty());
   }
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     return Request(DeleteRange{{range_of(asked.key(), asked.range_end()), {}}});
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     const auto& done = std::get<state::Deleted>(answer);
     write_header(context, done.revision, *out.mutable_header());
     out.set_deleted(static_cast<std::int64_t>(done.count));

@@ -29,7 +29,7 @@ class KeepAliveStream final : public Work {
   void answer(const std::vector<LeaseId>& leases, Revision before, const KeptAlive& kept);
   void end(const Status& status);
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const CallOptions options_;
   std::vector<LeaseId> waiting_;
@@ -110,12 +110,12 @@ struct Grant {
   static constexpr std::chrono::seconds kLeastTtl{2};
   static constexpr std::chrono::seconds kMostTtl{9'000'000'000};
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.ttl() > kMostTtl.count()) return refuse(refusals::kTtlTooLarge);
     const std::chrono::seconds ttl = std::max(std::chrono::seconds(asked.ttl()), kLeastTtl);
     return state::GrantLease{ttl, lease_of(asked.id())};
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     const auto& granted = std::get<state::LeaseGranted>(answer);
     write_header(context, *out.mutable_header());
     out.set_id(number_of(granted.lease));
@@ -127,11 +127,11 @@ struct Revoke {
   using EtcdRequest = pb::LeaseRevokeRequest;
   using Answered = pb::LeaseRevokeResponse;
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.id() == 0) return refuse(refusals::kLeaseNotFound);
     return state::RevokeLease{lease_of(asked.id())};
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     write_header(context, std::get<state::Done>(answer).revision, *out.mutable_header());
   }
 };
@@ -183,7 +183,7 @@ class TimeToLive final : public Work {
     responder_.end({});
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const CallOptions options_;
   Responder& responder_;
   const pb::LeaseTimeToLiveRequest asked_;
@@ -201,7 +201,7 @@ class LeaseLeases final : public Work, private Call {
     call->start();
     return call;
   }
-  LeaseLeases(ServiceContext& context, const CallOptions& options, Responder& responder, bool is_local)
+  LeaseLeases(ProtocolContext& context, const CallOptions& options, Responder& responder, bool is_local)
       : Call(context, is_local ? Request(ListLocalLeaseIds{}) : Request(ListLeaseIds{}), options, nullptr),
         context_(context),
         options_(options),
@@ -226,7 +226,7 @@ class LeaseLeases final : public Work, private Call {
   bool has_room() const override { return responder_.has_room(); }
   void when_room(Callback<void()> then) override { responder_.when_room(std::move(then)); }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const CallOptions options_;
   Responder& responder_;
   const bool is_local_;

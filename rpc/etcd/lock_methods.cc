@@ -34,18 +34,18 @@ class Lock final : public MutexCall {
     responder.send(out);
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
 };
 
 struct Unlock {
   using EtcdRequest = ::v3lockpb::UnlockRequest;
   using Answered = ::v3lockpb::UnlockResponse;
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     return DeleteRange{config::Delete{config::KeyRange::one(asked.key()), {}}};
   }
-  static void write(Answer& answer, const ServiceContext& context, Answered& out) {
+  static void write(Answer& answer, const ProtocolContext& context, Answered& out) {
     write_header(context, std::get<state::Deleted>(answer).revision, *out.mutable_header());
   }
 };

@@ -77,7 +77,7 @@ class Snapshot final : public Work {
     responder_.send(answer);
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   std::shared_ptr<const Backup> backup_;  // owner: this
   std::uint64_t sent_ = 0;
@@ -110,8 +110,8 @@ struct ReadStatus {
   using EtcdRequest = pb::StatusRequest;
   using Answered = pb::StatusResponse;
 
-  static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return OwnStatus{}; }
-  static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
+  static Outcome<Request> read(const EtcdRequest&) { return OwnStatus{}; }
+  static void write(const Answer& found, const ProtocolContext& context, Answered& answer) {
     const auto& own = std::get<MemberStatus>(found);
     const MemberId leader = context.leader();
     const node::StorageUse& use = own.storage;
@@ -138,8 +138,8 @@ struct Hash {
   using EtcdRequest = pb::HashRequest;
   using Answered = pb::HashResponse;
 
-  static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return DigestState{}; }
-  static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
+  static Outcome<Request> read(const EtcdRequest&) { return DigestState{}; }
+  static void write(const Answer& found, const ProtocolContext& context, Answered& answer) {
     const std::uint64_t digest = std::get<StateDigest>(found).value;
     write_header(context, context.revision(), *answer.mutable_header());
     answer.set_hash(static_cast<std::uint32_t>(digest ^ digest >> 32));
@@ -150,10 +150,10 @@ struct HashKv {
   using EtcdRequest = pb::HashKVRequest;
   using Answered = pb::HashKVResponse;
 
-  static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext&) {
+  static Outcome<Request> read(const EtcdRequest& asked) {
     return HashKeys{Revision(static_cast<std::uint64_t>(std::max<std::int64_t>(asked.revision(), 0)))};
   }
-  static void write(const Answer& found, const ServiceContext& context, Answered& answer) {
+  static void write(const Answer& found, const ProtocolContext& context, Answered& answer) {
     const auto& hash = std::get<KeysHash>(found);
     const Revision compacted = context.first_watchable();
     write_header(context, context.revision(), *answer.mutable_header());
@@ -216,7 +216,7 @@ class ListAlarms final : public Work {
     responder_.end({});
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const pb::AlarmRequest asked_;
   CallOptions options_;
@@ -228,8 +228,8 @@ struct Defragment {
   using EtcdRequest = pb::DefragmentRequest;
   using Answered = pb::DefragmentResponse;
 
-  static Outcome<Request> read(const EtcdRequest&, const ServiceContext&) { return WriteCheckpoint{}; }
-  static void write(const Answer&, const ServiceContext&, Answered&) {}
+  static Outcome<Request> read(const EtcdRequest&) { return WriteCheckpoint{}; }
+  static void write(const Answer&, const ProtocolContext&, Answered&) {}
 };
 
 /// etcd's clients name the next leader by its id.
@@ -273,7 +273,7 @@ class MoveLeader final : public Work {
     });
   }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const CallOptions options_;
   CallSequence calls_;

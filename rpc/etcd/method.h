@@ -16,7 +16,7 @@
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/status.h"
 #include "rpc/etcd/watch_events.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
 
 /// etcd's API v3, one row a method. What carries a call (gRPC, the JSON gateway) reads its messages, and is
 /// given the answers; what answers it knows neither.
@@ -26,7 +26,7 @@ namespace pb = ::etcdserverpb;
 
 /// What goes with a call, whatever it asks for.
 struct Invocation {
-  ServiceContext& context;
+  ProtocolContext& context;
   std::shared_ptr<const Caller> caller;  ///< owners: its connection and its calls
   std::optional<Duration> timeout = {};  ///< the caller's; none: it did not say how long it waits
   bool needs_leader = false;             ///< to be ended while this member knows no leader

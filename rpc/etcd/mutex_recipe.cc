@@ -37,7 +37,7 @@ state::Compare is_at(std::string_view key, state::Compare::Target target, Revisi
 
 /// Whether the caller may still write the key that it put at `put_at`: its watches only end with the right to
 /// read. A member that has not applied the put yet may not have that right yet either.
-Result<void> check_right_to(const std::string& key, Revision put_at, ServiceContext& context,
+Result<void> check_right_to(const std::string& key, Revision put_at, ProtocolContext& context,
                             const CallOptions& options) {
   if (!options.caller || context.revision() < put_at) return {};
   const Request write = DeleteRange{config::Delete{config::KeyRange::one(key), {}}};
@@ -46,7 +46,7 @@ Result<void> check_right_to(const std::string& key, Revision put_at, ServiceCont
 }
 
 /// Audits the denial of a waiter as that of a write to the waiter's key.
-void audit_denied_waiter(const std::string& key, const Error& denial, ServiceContext& context,
+void audit_denied_waiter(const std::string& key, const Error& denial, ProtocolContext& context,
                          const CallOptions& options) {
   if (context.audit == nullptr) return;
   const Request write = Transact{{{}, {state::PutStep{key, {}, {}}}, {}}, {}};

@@ -67,7 +67,7 @@ class MutexRecipe final : private Watch::Listener {
   void remove();
   void destroy_soon();
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;  // is there as long as done_ is
   const CallOptions options_;
   const Claim asked_;

@@ -14,8 +14,8 @@ namespace holdfast::rpc::etcd {
 ///     struct Compaction {
 ///       using EtcdRequest = pb::CompactionRequest;
 ///       using Answered = pb::CompactionResponse;
-///       static Outcome<Request> read(const EtcdRequest& asked, const ServiceContext& context);
-///       static void write(Answer& answer, const ServiceContext& context, Answered& out);
+///       static Outcome<Request> read(const EtcdRequest& asked);
+///       static void write(Answer& answer, const ProtocolContext& context, Answered& out);
 ///     };
 ///     constexpr std::string_view kService = "etcdserverpb.KV";
 ///     const Method kMethods[] = {translated<Compaction>(kService, "Compact")};
@@ -27,7 +27,7 @@ class TranslatedCall final : public Work, private Call {
   static std::unique_ptr<Work> begin(const Invocation& invocation, Responder& responder,
                                      const google::protobuf::Message* message) {
     const auto& asked = static_cast<const typename Translation::EtcdRequest&>(*message);
-    Outcome<Request> request = Translation::read(asked, invocation.context);
+    Outcome<Request> request = Translation::read(asked);
     if (!request) {
       responder.end(request.error());
       return nullptr;
@@ -62,7 +62,7 @@ class TranslatedCall final : public Work, private Call {
   bool has_room() const override { return responder_.has_room(); }
   void when_room(Callback<void()> then) override { responder_.when_room(std::move(then)); }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
 };
 

@@ -61,7 +61,7 @@ class WatchStream final : public Work {
   CallOptions options() const;
   Revision newest() const { return context_.revision(); }
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   Responder& responder_;
   const std::shared_ptr<const Caller> caller_;
   bool is_over_ = false;

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "rpc/service_context.h"
+#include "rpc/member_info.h"
+#include "rpc/reads/parked_calls.h"
 
 namespace holdfast::rpc {
 
@@ -27,7 +28,7 @@ ClusterMonitor::Observer::Observer(ClusterMonitor& monitor, node::FairTaskQueue:
   if (monitor_.observers_.empty()) {
     monitor_.leaderless_since_.reset();
     monitor_.is_leader_lost_ = false;
-    monitor_.update_leader(monitor_.context_.node.freshness());
+    monitor_.update_leader(monitor_.member_.node.freshness());
     monitor_.update_members();
   }
   monitor_.start();
@@ -35,7 +36,7 @@ ClusterMonitor::Observer::Observer(ClusterMonitor& monitor, node::FairTaskQueue:
 }
 
 ClusterMonitor::Guard::Guard(ClusterMonitor& monitor, bool reads_state, Callback<void()> lost)
-    : begun_(monitor.context_.loop.now()),
+    : begun_(monitor.loop_.now()),
       lost_(std::move(lost)),
       list_(reads_state ? &monitor.reading_guards_ : &monitor.other_guards_),
       place_(list_->insert(list_->end(), this)) {
@@ -46,20 +47,19 @@ ClusterMonitor::Guard::~Guard() {
   if (list_ != nullptr) list_->erase(place_);
 }
 
-bool lacks_leader(const ServiceContext& context) {
-  return !context.node.status().leader &&
-         context.node.freshness().leaderless >= context.limits.leader_patience / kTimeoutsInPatience;
+bool ClusterMonitor::lacks_leader() const {
+  return !member_.node.status().leader &&
+         member_.node.freshness().leaderless >= member_.limits.leader_patience / kTimeoutsInPatience;
 }
 
 void ClusterMonitor::start() {
   if (next_poll_) return;
-  next_poll_ = context_.loop.after(kMonitorInterval, [this] {
+  next_poll_ = loop_.after(kMonitorInterval, [this] {
     // A timer must not be destroyed by its own task.
-    context_.loop.post(lifetime_.guard([this] {
+    loop_.post(lifetime_.guard([this] {
       next_poll_.reset();
       poll();
-      if (!observers_.empty() || !reading_guards_.empty() || !other_guards_.empty() ||
-          !context_.parked.empty())
+      if (!observers_.empty() || !reading_guards_.empty() || !other_guards_.empty() || !parked_.empty())
         start();
     }));
   });
@@ -74,13 +74,13 @@ void ClusterMonitor::end_guards(std::list<Guard*>& guards, Instant begun_until) 
 }
 
 void ClusterMonitor::poll() {
-  const node::Freshness freshness = context_.node.freshness();
-  context_.parked.update(freshness.is_behind || lacks_leader(context_));
+  const node::Freshness freshness = member_.node.freshness();
+  parked_.update(freshness.is_behind || lacks_leader());
 
-  const Instant now = context_.loop.now();
+  const Instant now = loop_.now();
   if (freshness.is_behind) end_guards(reading_guards_, now);
-  if (const Duration patience = context_.limits.leader_patience;
-      !context_.leader() && freshness.leaderless >= patience) {
+  if (const Duration patience = member_.limits.leader_patience;
+      !member_.node.leader() && freshness.leaderless >= patience) {
     end_guards(reading_guards_, now - patience);
     end_guards(other_guards_, now - patience);
   }
@@ -89,19 +89,18 @@ void ClusterMonitor::poll() {
   const bool leader_changed = update_leader(freshness);
   if (!update_members() && !leader_changed) return;
   for (Observer* const observer : observers_) {
-    context_.answers.add(observer->connection_, 1,
-                         observer->lifetime_.guard([observer] { observer->changed_(); }));
+    answers_.add(observer->connection_, 1, observer->lifetime_.guard([observer] { observer->changed_(); }));
   }
 }
 
 bool ClusterMonitor::update_leader(const node::Freshness& freshness) {
-  const Instant now = context_.loop.now();
+  const Instant now = loop_.now();
   const std::optional<Duration> leaderless = freshness.leaderless;
   if (!leaderless) {
     leaderless_since_.reset();
   } else if (!leaderless_since_) {
     // While a silent leader is still known, the election has not started yet.
-    leaderless_since_ = context_.node.leader() ? now : now - *leaderless;
+    leaderless_since_ = member_.node.leader() ? now : now - *leaderless;
   }
   // A leader alone does not make the data current again.
   const bool is_lost = freshness.is_behind || (is_leader_lost_ && freshness.age >= kElectionAllowance) ||
@@ -110,7 +109,7 @@ bool ClusterMonitor::update_leader(const node::Freshness& freshness) {
 }
 
 bool ClusterMonitor::update_members() {
-  Result<MemberList> list = ListMembers{.serializable = true}.read(context_);
+  Result<MemberList> list = ListMembers{.serializable = true}.read(member_);
   if (!list) return false;
   if (list->leader == members_.leader && std::ranges::equal(list->members, members_.members, is_same_entry))
     return false;

@@ -15,10 +15,6 @@
 
 namespace holdfast::rpc {
 
-/// Whether the member has known no leader for an election timeout. An etcd follower trusts its old leader for
-/// as long, and most elections take milliseconds.
-bool lacks_leader(const ServiceContext& context);
-
 /// Reports changes of this member's freshness and of the membership to its streams and parked calls. One
 /// timer serves all of them, and runs only while there are any. Thread: the loop's.
 class ClusterMonitor {
@@ -67,7 +63,12 @@ class ClusterMonitor {
     const std::list<Guard*>::iterator place_;
   };
 
-  explicit ClusterMonitor(ServiceContext& context) : context_(context) {}
+  ClusterMonitor(Loop& loop, const MemberInfo& member, node::FairTaskQueue& answers, ParkedCalls& parked)
+      : loop_(loop), member_(member), answers_(answers), parked_(parked) {}
+
+  /// Whether the member has known no leader for an election timeout. An etcd follower trusts its old leader
+  /// for as long, and most elections take milliseconds.
+  bool lacks_leader() const;
 
   /// Starts the timer unless it is running.
   void start();
@@ -79,7 +80,10 @@ class ClusterMonitor {
   bool update_leader(const node::Freshness& freshness);
   bool update_members();
 
-  ServiceContext& context_;
+  Loop& loop_;
+  const MemberInfo& member_;
+  node::FairTaskQueue& answers_;
+  ParkedCalls& parked_;
   std::list<Observer*> observers_;
   std::list<Guard*> reading_guards_, other_guards_;  // the oldest first
   std::optional<Instant> leaderless_since_;

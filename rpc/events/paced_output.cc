@@ -1,7 +1,7 @@
 #include "rpc/events/paced_output.h"
 
 #include "rpc/methods/page.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
 
 namespace holdfast::rpc {
 
@@ -18,7 +18,7 @@ bool SharedText::append_slice(std::size_t index, std::string& out) {
   return !encode_ && index + 1 == slices_.size();
 }
 
-PacedOutput::PacedOutput(ServiceContext& context, node::FairTaskQueue::Owner connection,
+PacedOutput::PacedOutput(ProtocolContext& context, node::FairTaskQueue::Owner connection,
                          Callback<void(std::string_view)> write)
     : context_(context), connection_(connection), write_(std::move(write)) {}
 

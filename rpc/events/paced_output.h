@@ -15,7 +15,7 @@
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class ProtocolContext;
 
 /// How much of a large response or event is encoded in one turn.
 constexpr std::size_t kOutputSliceBytes = 32 * limits::kKiB;
@@ -47,7 +47,7 @@ class SharedText {
 class PacedOutput {
  public:
   /// `write` receives each slice. It must not destroy this object.
-  PacedOutput(ServiceContext& context, node::FairTaskQueue::Owner connection,
+  PacedOutput(ProtocolContext& context, node::FairTaskQueue::Owner connection,
               Callback<void(std::string_view)> write);
 
   void add(std::string_view text);
@@ -72,7 +72,7 @@ class PacedOutput {
   Part& open_part();
   void write_slice();
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const node::FairTaskQueue::Owner connection_;
   Callback<void(std::string_view)> write_;
   std::list<Part> parts_;

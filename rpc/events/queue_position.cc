@@ -2,20 +2,21 @@
 
 #include <utility>
 
-#include "rpc/service_context.h"
+#include "rpc/auth/gate.h"
 
 namespace holdfast::rpc {
 
-QueuePosition::QueuePosition(ServiceContext& context, const AcquireLock& request, const CallOptions& options)
-    : context_(context), acquire_(request.acquire), uses_(uses_of(request)), caller_(options.caller) {}
+QueuePosition::QueuePosition(node::Node& node, const Gate& gate, const AcquireLock& request,
+                             const CallOptions& options)
+    : node_(node), gate_(gate), acquire_(request.acquire), uses_(uses_of(request)), caller_(options.caller) {}
 
-QueuePosition::~QueuePosition() { context_.node.changes().unsubscribe(subscription_); }
+QueuePosition::~QueuePosition() { node_.changes().unsubscribe(subscription_); }
 
 std::size_t QueuePosition::read() {
   // A queued request outlasts its token, so the user is identified only once.
-  if (!user_) user_ = context_.gate.user_of(*caller_);
-  if (!context_.gate.check(*caller_, user_, uses_)) return 0;
-  const lock::LockTable& table = context_.node.machine().locks();
+  if (!user_) user_ = gate_.user_of(*caller_);
+  if (!gate_.check(*caller_, user_, uses_)) return 0;
+  const lock::LockTable& table = node_.machine().locks();
   const lock::Lock* const lock = table.find(acquire_.lock);
   const auto* const claims = table.attached_to(acquire_.lease);
   if (!lock || !claims) return 0;
@@ -26,7 +27,7 @@ std::size_t QueuePosition::read() {
 }
 
 void QueuePosition::on_change(Callback<void()> changed) {
-  node::ChangeTracker& changes = context_.node.changes();
+  node::ChangeTracker& changes = node_.changes();
   changes.unsubscribe(subscription_);
   subscription_ = changes.subscribe({node::Subject::Kind::kLocks, nullptr, acquire_.lock}, Revision(),
                                     std::move(changed));

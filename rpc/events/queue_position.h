@@ -17,7 +17,7 @@ namespace holdfast::rpc {
 /// needs no quorum, so it may be stale. Thread: the loop's.
 class QueuePosition {
  public:
-  QueuePosition(ServiceContext& context, const AcquireLock& request, const CallOptions& options);
+  QueuePosition(node::Node& node, const Gate& gate, const AcquireLock& request, const CallOptions& options);
   ~QueuePosition();
   QueuePosition(const QueuePosition&) = delete;
   QueuePosition& operator=(const QueuePosition&) = delete;
@@ -29,7 +29,8 @@ class QueuePosition {
   void on_change(Callback<void()> changed);
 
  private:
-  ServiceContext& context_;
+  node::Node& node_;
+  const Gate& gate_;
   const lock::Acquire acquire_;
   const std::vector<state::Use> uses_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions

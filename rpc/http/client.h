@@ -10,7 +10,8 @@
 #include "rpc/http/origin.h"
 #include "rpc/http/transport/channel.h"
 #include "rpc/http/transport/request.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
+#include "rpc/write_order.h"
 #include "schema/api.capnp.h"
 
 /// HTTP on the clients' port.
@@ -24,7 +25,7 @@ struct Authorization {
 
 /// The client of one request, as handlers see it. Thread: the loop's.
 struct Client {
-  ServiceContext& context;
+  ProtocolContext& context;
   Channel& channel;
   const Access& access;
   WriteOrder& writes;                    ///< of the connection

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "net/buffer_budget.h"
-#include "rpc/response_budget.h"
 
 namespace holdfast::rpc::http {
 
@@ -16,8 +15,8 @@ std::size_t expected_buffered_bytes(std::size_t source_bytes) { return 3 * sourc
 
 /// Bodies that are buffered in turns are all in memory at the same time. When they would fill half of the
 /// budget, further bodies are encoded immediately, which holds back the reads that would add more.
-bool may_buffer_in_turns(const ServiceContext& context, const LargeBody& body) {
-  const BufferUse budget = response_budget(context);
+bool may_buffer_in_turns(const ProtocolContext& context, const LargeBody& body) {
+  const BufferUse budget = context.response_budget();
   return budget.used_bytes + expected_buffered_bytes(body.source_bytes) < budget.limit_bytes / 2;
 }
 

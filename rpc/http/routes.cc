@@ -83,7 +83,7 @@ std::string forwarded_for(const kj::HttpHeaders& headers) {
   return values;
 }
 
-Routes::Routes(ServiceContext& context, const Access& access, std::shared_ptr<const Caller> caller)
+Routes::Routes(ProtocolContext& context, const Access& access, std::shared_ptr<const Caller> caller)
     : context_(context), access_(access), caller_(std::move(caller)), writes_(context.loop) {}
 
 kj::Promise<void> Routes::serve(Channel& channel, const HttpRequest& request, Response& response) {

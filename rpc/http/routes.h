@@ -9,7 +9,7 @@
 #include "rpc/write_order.h"
 
 namespace holdfast::rpc {
-struct ServiceContext;
+class ProtocolContext;
 }
 
 namespace holdfast::rpc::http {
@@ -19,7 +19,7 @@ namespace holdfast::rpc::http {
 class Routes final : public Service {
  public:
   /// `context` outlives this object.
-  Routes(ServiceContext& context, const Access& access, std::shared_ptr<const Caller> caller);
+  Routes(ProtocolContext& context, const Access& access, std::shared_ptr<const Caller> caller);
 
   kj::Promise<void> serve(Channel& channel, const HttpRequest& request, Response& response) override;
   ErrorResponse error_response(std::string_view target, unsigned status,
@@ -30,7 +30,7 @@ class Routes final : public Service {
  private:
   std::shared_ptr<const Caller> caller_of(const HttpRequest& request) const;
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const Access access_;
   const std::shared_ptr<const Caller> caller_;  // owners: the connection and its calls
   WriteOrder writes_;

@@ -90,7 +90,6 @@ Result<void> BrowseKeys::validate() const {
 }
 
 Result<KeyListing> BrowseKeys::read(const node::Node& node, const Gate& gate, UserId user) const {
-  if (auto valid = validate(); !valid) return fail(valid.error());
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const std::string_view delimiter = separator.empty() ? kDefaultSeparator : separator;
@@ -113,7 +112,6 @@ Result<void> SearchKeys::validate() const {
 }
 
 Result<KeyListing> SearchKeys::read(const node::Node& node, const Gate& gate, UserId user) const {
-  if (auto valid = validate(); !valid) return fail(valid.error());
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
   const std::string wanted = ignore_case ? lower_case(text) : text;

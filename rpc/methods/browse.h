@@ -6,16 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
-#include "node/node.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 /// Queries over key names, for clients that show the keys as a tree. Both return only the keys that the user
 /// may read. Each page shows the newest revision.
 namespace holdfast::rpc {
-
-class Gate;
 
 /// A key without its value, or a folder of keys.
 struct ListedKey {
@@ -42,6 +38,13 @@ struct BrowseKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
+  using Declaration =
+      Declare<"browse_keys", KeyListing, level::kRouting, Limits::kValidated, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
+  node::Subject waits_for(SubjectStorage& storage) const {
+    return storage.keys(config::KeyRange::prefix(prefix));
+  }
   std::size_t cost() const { return kCostOfPage; }
   Result<void> validate() const;
   Result<KeyListing> read(const node::Node& node, const Gate& gate, UserId user) const;
@@ -57,6 +60,13 @@ struct SearchKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
+  using Declaration =
+      Declare<"search_keys", KeyListing, level::kRouting, Limits::kValidated, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
+  node::Subject waits_for(SubjectStorage& storage) const {
+    return storage.keys(config::KeyRange::prefix(prefix));
+  }
   std::size_t cost() const { return kCostOfPage; }
   Result<void> validate() const;
   Result<KeyListing> read(const node::Node& node, const Gate& gate, UserId user) const;

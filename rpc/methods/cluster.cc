@@ -7,8 +7,9 @@
 #include <utility>
 
 #include "raft/quorum.h"
+#include "rpc/member_info.h"
+#include "rpc/other_members.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -38,28 +39,27 @@ Result<void> compare(const state::Machine& machine, const Position& seen) {
 
 }  // namespace
 
-Position position_at(const ServiceContext& context, Revision revision) {
-  const state::Machine& machine = context.node.machine();
-  return {context.identity.cluster, revision,
-          revision <= machine.revision() ? machine.epochs().at(revision) : 0};
+Position position_at(const node::Node& node, const Identity& identity, Revision revision) {
+  const state::Machine& machine = node.machine();
+  return {identity.cluster, revision, revision <= machine.revision() ? machine.epochs().at(revision) : 0};
 }
 
-Result<void> check_cluster(const ServiceContext& context, ClusterId cluster) {
-  if (!cluster || cluster == context.identity.cluster) return {};
+Result<void> check_cluster(const Identity& identity, ClusterId cluster) {
+  if (!cluster || cluster == identity.cluster) return {};
   return fail(Errc::kHistoryChanged,
-              "the member at " + context.identity.client_endpoint +
+              "the member at " + identity.client_endpoint +
                   " belongs to another cluster, not the one that was watched; a restore creates a new "
                   "cluster, so start the watch again, or else check the endpoints");
 }
 
-void check_position(ServiceContext& context, const Position& seen, Duration within,
+void check_position(node::Node& node, const Identity& identity, const Position& seen, Duration within,
                     Callback<void(Result<void>)> done) {
-  const state::Machine& machine = context.node.machine();
-  if (auto same = check_cluster(context, seen.cluster); !same) return done(std::move(same));
+  const state::Machine& machine = node.machine();
+  if (auto same = check_cluster(identity, seen.cluster); !same) return done(std::move(same));
   if (seen.epoch == 0) return done({});
   if (seen.revision <= machine.revision()) return done(compare(machine, seen));
   // It lags, or there is no such revision any more: its leader knows.
-  context.node.linearizable_read(within, [&machine, seen, done = std::move(done)](Result<void> read) mutable {
+  node.linearizable_read(within, [&machine, seen, done = std::move(done)](Result<void> read) mutable {
     done(read ? compare(machine, seen) : std::move(read));
   });
 }
@@ -70,8 +70,8 @@ namespace {
 /// over.
 class StatusRound {
  public:
-  StatusRound(ServiceContext& context, Pending pending)
-      : context_(context), pending_(std::move(pending)), members_(silent_members(context)) {}
+  StatusRound(const MemberInfo& self, OtherMembers& others, Pending pending)
+      : self_(self), others_(others), pending_(std::move(pending)), members_(silent_members(self.node)) {}
 
   /// `self`: what keeps this as long as the call waits.
   static void begin(const std::shared_ptr<StatusRound>& self, Duration within) {
@@ -83,8 +83,8 @@ class StatusRound {
 
  private:
   void ask(MemberStatus& member, Duration within) {
-    if (member.id == context_.identity.member) {
-      member = own_status(context_);
+    if (member.id == self_.identity.member) {
+      member = own_status(self_);
       return count_down();
     }
     if (member.endpoint.empty()) {
@@ -94,11 +94,11 @@ class StatusRound {
     CallOptions options;
     options.timeout = within;
     options.reach = Reach::kThisMember;
-    waiting_.push_back(context_.others.call({member.id, member.name, member.endpoint}, OwnStatus{}, options,
-                                            within, [this, &member](ForwardResult outcome) {
-                                              take(member, std::move(outcome.answer));
-                                              count_down();
-                                            }));
+    waiting_.push_back(others_.call({member.id, member.name, member.endpoint}, OwnStatus{}, options, within,
+                                    [this, &member](ForwardResult outcome) {
+                                      take(member, std::move(outcome.answer));
+                                      count_down();
+                                    }));
   }
 
   static void take(MemberStatus& member, Result<Answer> answer) {
@@ -118,15 +118,16 @@ class StatusRound {
     if (--left_ > 0) return;
     add_what_others_see(members_);
     name_survivor(members_);
-    const int tolerance = failure_tolerance(context_.node.membership(), members_);
+    const int tolerance = failure_tolerance(self_.node.membership(), members_);
     list_warnings_as_conditions(members_);
     std::string leader = leader_among(members_);
     Pending pending = std::move(pending_);  // this goes with the call
     pending.end(
-        Answer(ClusterStatus{context_.identity.cluster, std::move(leader), std::move(members_), tolerance}));
+        Answer(ClusterStatus{self_.identity.cluster, std::move(leader), std::move(members_), tolerance}));
   }
 
-  ServiceContext& context_;
+  const MemberInfo& self_;
+  OtherMembers& others_;
   Pending pending_;
   std::vector<MemberStatus> members_;
   std::size_t left_ = 0;
@@ -135,8 +136,8 @@ class StatusRound {
 
 }  // namespace
 
-Result<Position> NewestRevision::read(ServiceContext& context) const {
-  return position_at(context, context.node.machine().revision());
+Result<Position> NewestRevision::read(const node::Node& node, const Identity& identity) const {
+  return position_at(node, identity, node.machine().revision());
 }
 
 std::vector<MemberEntry> member_entries(const raft::Membership& membership) {
@@ -157,21 +158,21 @@ std::vector<MemberEntry> member_entries(const raft::Membership& membership) {
   return list;
 }
 
-Result<MemberList> ListMembers::read(ServiceContext& context) const {
-  const node::Node& node = context.node;
+Result<MemberList> ListMembers::read(const MemberInfo& member) const {
+  const node::Node& node = member.node;
   const auto leader = node.leader();
   MemberList list;
-  list.cluster = context.identity.cluster;
+  list.cluster = member.identity.cluster;
   if (leader) list.leader = leader->name;
   list.changing = !node.membership().outgoing_voters.empty();
   list.last = node.status().last;
   list.members = member_entries(node.membership());
-  list.founders = context.identity.founders;
+  list.founders = member.identity.founders;
   list.desired_size = node.membership().desired_size;
 
-  std::map<MemberId, Index> match = {{context.identity.member, node.status().durable}};
+  std::map<MemberId, Index> match = {{member.identity.member, node.status().durable}};
   for (const auto& follower : node.followers()) match[follower.id] = follower.match;
-  const auto& pattern = context.member_pattern;
+  const auto& pattern = member.member_pattern;
   for (MemberEntry& entry : list.members) {
     if (const auto known = match.find(entry.member.id); known != match.end()) entry.match = known->second;
     entry.client_endpoint = node.client_endpoint(entry.member.id);
@@ -183,28 +184,24 @@ Result<MemberList> ListMembers::read(ServiceContext& context) const {
   return list;
 }
 
-Result<MemberStatus> OwnStatus::read(ServiceContext& context) const { return own_status(context); }
-
-void ShowStatus::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  // The answer is back within half of the caller's time.
-  StatusRound::begin(std::make_shared<StatusRound>(context, std::move(pending)), within * 2 / 5);
-}
-
-void ShowCaller::start(ServiceContext& /*context*/, const CallOptions& options, Duration /*within*/,
+void ShowStatus::start(const MemberInfo& member, OtherMembers& others, Duration within,
                        Pending pending) const {
-  pending.end(Answer(options.caller ? *options.caller : Caller()));
+  // The answer is back within half of the caller's time.
+  StatusRound::begin(std::make_shared<StatusRound>(member, others, std::move(pending)), within * 2 / 5);
 }
 
-void AwaitEndpoints::start(ServiceContext& context, const CallOptions& options, Duration within,
-                           Pending pending) const {
-  if (context.parked.is_stopping())
+void ShowCaller::start(Pending pending) const {
+  const auto& caller = pending.options().caller;
+  pending.end(Answer(caller ? *caller : Caller()));
+}
+
+void AwaitEndpoints::start(ParkedCalls& parked, Pending pending) const {
+  if (parked.is_stopping())
     return pending.end(fail(Errc::kStopping, "this member is stopping; use another member"));
-  Endpoints current{context.parked.endpoints()};
+  Endpoints current{parked.endpoints()};
   if (!current.list.empty() && current != known) return pending.end(Answer(std::move(current)));
-  pending.park([&context](Callback<void()> wake) { return context.parked.await_endpoints(std::move(wake)); },
-               [this, &context, &options, within](Pending woken) {
-                 start(context, options, within, std::move(woken));
-               });
+  pending.park([&parked](Callback<void()> wake) { return parked.await_endpoints(std::move(wake)); },
+               [this, &parked](Pending woken) { start(parked, std::move(woken)); });
 }
 
 }  // namespace holdfast::rpc

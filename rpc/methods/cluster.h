@@ -6,18 +6,16 @@
 #include <vector>
 
 #include "base/callback.h"
-#include "base/ids.h"
-#include "base/result.h"
-#include "base/time.h"
-#include "node/node.h"
 #include "raft/types.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/member_status.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
-class Pending;
+class Loop;
+struct Identity;
+class OtherMembers;
+class ParkedCalls;
 
 /// Where a watch stood, which may want to go on here. docs/internals/decisions/0050-epochs.md
 struct Position {
@@ -27,18 +25,22 @@ struct Position {
 };
 
 /// Of that revision; without an epoch if this member has not come so far.
-Position position_at(const ServiceContext& context, Revision revision);
+Position position_at(const node::Node& node, const Identity& identity, Revision revision);
 
 /// Errors: kHistoryChanged if that cluster is none of ours.
-Result<void> check_cluster(const ServiceContext& context, ClusterId cluster);
+Result<void> check_cluster(const Identity& identity, ClusterId cluster);
 /// Waits until this member has come as far as `seen`, or is known to be as far as anybody.
 /// Errors: kHistoryChanged if what was seen is not in the history here; those of Node::linearizable_read.
-void check_position(ServiceContext& context, const Position& seen, Duration within,
+void check_position(node::Node& node, const Identity& identity, const Position& seen, Duration within,
                     Callback<void(Result<void>)> done);
 
 /// Answered with its position: where a watch from now on begins.
 struct NewestRevision {
-  Result<Position> read(ServiceContext& context) const;
+  using Declaration =
+      Declare<"newest_revision", Position, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember); }
+  void add_uses(Uses&) const {}  // probes use it
+  Result<Position> read(const node::Node& node, const Identity& identity) const;
 };
 
 enum class MemberRole { kVoter, kLearner, kJoining, kLeaving };
@@ -63,7 +65,10 @@ struct MemberList {
 struct ListMembers {
   bool serializable = false;
 
-  Result<MemberList> read(ServiceContext& context) const;
+  using Declaration = Declare<"list_members", MemberList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
+  void add_uses(Uses&) const {}  // for joining members, and for etcd's clients before they log in
+  Result<MemberList> read(const MemberInfo& member) const;
 };
 
 /// Changes of who takes part. Errors: membership.h, Node::change_membership.
@@ -76,24 +81,56 @@ struct AddMember {
   std::string name;
   std::string peer_address;
   bool is_to_vote = false;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+
+  using Declaration =
+      Declare<"add_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const {
+    record.resource("member:" + name).text("peer_address", peer_address);
+  }
+  void start(Loop& loop, node::Node& node, const MemberInfo& member, Duration within, Pending pending) const;
 };
 struct PromoteMember {
   std::string name;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+
+  using Declaration =
+      Declare<"promote_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const { record.resource("member:" + name); }
+  void start(Loop& loop, node::Node& node, Duration within, Pending pending) const;
 };
 struct RemoveMember {
   std::string name;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+
+  using Declaration =
+      Declare<"remove_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const { record.resource("member:" + name); }
+  void start(Loop& loop, node::Node& node, Duration within, Pending pending) const;
 };
 struct ReplaceMember {
   std::string name;
   std::string new_name;  ///< a learner that takes over
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+
+  using Declaration =
+      Declare<"replace_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const { record.resource("member:" + name).text("replacement", new_name); }
+  void start(Loop& loop, node::Node& node, Duration within, Pending pending) const;
 };
 struct ResizeCluster {
   std::uint32_t size = 0;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+
+  using Declaration = Declare<"resize_cluster", MemberChanged, level::kManagedMembership,
+                              Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kRepeat); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const { record.details().text("size", std::to_string(size)); }
+  void start(Loop& loop, node::Node& node, const MemberInfo& member, Duration within, Pending pending) const;
 };
 
 struct LeadershipTransferred {
@@ -102,23 +139,40 @@ struct LeadershipTransferred {
 };
 struct TransferLeadership {
   std::string name;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+
+  using Declaration = Declare<"transfer_leadership", LeadershipTransferred, level::kFirst,
+                              Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kLeader); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void audit(AuditRecord& record) const { record.resource("member:" + name); }
+  void start(node::Node& node, Duration within, Pending pending) const;
 };
 
 /// What this member says of itself.
 struct OwnStatus {
-  Result<MemberStatus> read(ServiceContext& context) const;
+  using Declaration = Declare<"own_status", MemberStatus, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses&) const {}  // clients choose a member with it
+  Result<MemberStatus> read(const MemberInfo& member) const { return own_status(member); }
 };
 /// Asks every member for its own status, for two fifths of the call's time.
 struct ShowStatus {
   bool for_alarms = false;  ///< only etcd's alarms are told of it, which every user may see
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration =
+      Declare<"show_status", ClusterStatus, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { for_alarms ? uses.login() : uses.cluster(How::kRead); }
+  Credentials credentials() const { return Credentials::kLocalLogin; }
+  void start(const MemberInfo& member, OtherMembers& others, Duration within, Pending pending) const;
 };
 
 /// Whom this member takes the caller for.
 struct ShowCaller {
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"show_caller", Caller, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses&) const {}
+  void start(Pending pending) const;
 };
 
 /// Where clients reach the members; in order, each once.
@@ -131,7 +185,13 @@ struct Endpoints {
 struct AwaitEndpoints {
   Endpoints known;
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration =
+      Declare<"await_endpoints", Endpoints, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const {
+    return Route::to(AnsweredBy::kThisMember, known.list.empty() ? Route::kNoFlags : Route::kWaitsForChange);
+  }
+  void add_uses(Uses&) const {}  // every client follows the cluster with it
+  void start(ParkedCalls& parked, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "rpc/service_context.h"
+#include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -116,16 +116,16 @@ Result<EventCursor> EventCursor::open(const state::Machine& machine, const Page&
   return cursor;
 }
 
-EventSelection::EventSelection(const ServiceContext& context, const EventFilter& filter, UserId user)
+EventSelection::EventSelection(const state::Tables& tables, const Gate& gate, const EventFilter& filter,
+                               UserId user)
     : filter_(filter),
-      services_(context.gate.readable(user, Right::Kind::kServices)),
-      locks_(context.gate.readable(user, Right::Kind::kLocks)),
-      keys_(context.gate.readable(user, Right::Kind::kKeys)) {
+      services_(gate.readable(user, Right::Kind::kServices)),
+      locks_(gate.readable(user, Right::Kind::kLocks)),
+      keys_(gate.readable(user, Right::Kind::kKeys)) {
   if (filter.kinds.empty())
     kinds_ = {!filter.service.empty(), !filter.lock.empty(), !filter.prefix.empty(), false};
   for (const EventKind kind : filter.kinds) kinds_.at(static_cast<std::size_t>(kind)) = true;
   if (kinds_ == std::array<bool, 4>()) kinds_.fill(true);
-  const state::Tables& tables = context.node.machine().tables();
   if (tables.auth.mode() == auth::Mode::kOn &&
       !state::has_access(tables, user, {Use::How::kRead, Use::What::kCluster}))
     kinds_.at(static_cast<std::size_t>(EventKind::kCluster)) = false;

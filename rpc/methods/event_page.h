@@ -30,7 +30,7 @@ struct EventCursor {
 /// Combines a filter with the permissions of a user. Valid until the next change of a role.
 class EventSelection {
  public:
-  EventSelection(const ServiceContext& context, const EventFilter& filter, UserId user);
+  EventSelection(const state::Tables& tables, const Gate& gate, const EventFilter& filter, UserId user);
 
   const EventFilter& filter() const { return filter_; }
   bool has(EventKind kind) const { return kinds_.at(static_cast<std::size_t>(kind)); }

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "rpc/auth/gate.h"
 #include "rpc/methods/event_page.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
 #include "rpc/wire_size.h"
 
 namespace holdfast::rpc {
@@ -18,8 +18,13 @@ constexpr std::size_t kMaxEventKinds = 16;
 /// One call of ListEvents. Owner: the call.
 class EventReading : public std::enable_shared_from_this<EventReading> {
  public:
-  EventReading(ServiceContext& context, const ListEvents& request, EventCursor cursor, Pending pending)
-      : context_(context), request_(request), cursor_(std::move(cursor)), pending_(std::move(pending)) {}
+  EventReading(node::Node& node, const Gate& gate, const ListEvents& request, EventCursor cursor,
+               Pending pending)
+      : node_(node),
+        gate_(gate),
+        request_(request),
+        cursor_(std::move(cursor)),
+        pending_(std::move(pending)) {}
 
   void start() {
     pending_.keep(shared_from_this());
@@ -33,21 +38,21 @@ class EventReading : public std::enable_shared_from_this<EventReading> {
       if (!revision && revision.error().code == Errc::kCompacted) self->cursor_.before = {};
       self->read_keys();
     };
-    search_ = context_.node.past_reads().find_revision(until, context_.wall_time(), std::move(found));
+    search_ = node_.past_reads().find_revision(until, node_.wall_time(), std::move(found));
   }
 
  private:
   void read_keys() {
-    const EventSelection selection(context_, request_.filter, pending_.user());
+    const EventSelection selection(node_.machine().tables(), gate_, request_.filter, pending_.user());
     if (!cursor_.has_keys() || !selection.key_range()) return finish(node::ChangesPage());
-    if (auto recent = recent_changes(context_.node.machine(), *selection.key_range(), cursor_))
+    if (auto recent = recent_changes(node_.machine(), *selection.key_range(), cursor_))
       return finish(*recent);
     const std::size_t limit = request_.page && selection.takes_all_keys() ? request_.page->limit : 0;
     const node::PastChanges wanted{*selection.key_range(), cursor_.before,
                                    limit == 0 ? kChangesPerRead : std::min(limit, kChangesPerRead),
                                    limits::kMaxReadPageBytes, cursor_.after_key};
-    reading_ = context_.node.past_reads().read(
-        wanted, [weak = weak_from_this()](const Result<node::ChangesPage>& keys) {
+    reading_ =
+        node_.past_reads().read(wanted, [weak = weak_from_this()](const Result<node::ChangesPage>& keys) {
           const auto self = weak.lock();
           if (!self) return;
           keys ? self->finish(*keys) : self->pending_.end(fail(keys.error()));
@@ -56,14 +61,14 @@ class EventReading : public std::enable_shared_from_this<EventReading> {
 
   void finish(const node::ChangesPage& keys) {
     // The permissions may have changed while the history was read.
-    const EventSelection selection(context_, request_.filter, pending_.user());
-    pending_.end(
-        Answer(event_page(context_.node, selection, request_.page.value_or(Page()).limit, cursor_, keys)));
+    const EventSelection selection(node_.machine().tables(), gate_, request_.filter, pending_.user());
+    pending_.end(Answer(event_page(node_, selection, request_.page.value_or(Page()).limit, cursor_, keys)));
   }
 
   static constexpr std::size_t kChangesPerRead = 1000;
 
-  ServiceContext& context_;
+  node::Node& node_;
+  const Gate& gate_;
   const ListEvents request_;
   EventCursor cursor_;
   Pending pending_;
@@ -85,22 +90,14 @@ Result<void> ListEvents::validate() const {
                        state::check_size("the user's name", filter.user.size(), limits::kMaxNameBytes));
 }
 
-void ListEvents::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
-  auto read = [&context, this](Pending scheduled) {
-    if (auto allowed = check_event_access(context.node.machine().tables(), filter, scheduled.user());
-        !allowed)
+void ListEvents::start(node::Node& node, const Gate& gate, Pending pending) const {
+  pending.schedule(kCostOfPage, [this, &node, &gate](Pending scheduled) {
+    if (auto allowed = check_event_access(node.machine().tables(), filter, scheduled.user()); !allowed)
       return scheduled.end(fail(std::move(allowed).error()));
-    Result<EventCursor> cursor = EventCursor::open(context.node.machine(), page.value_or(Page()), after);
+    Result<EventCursor> cursor = EventCursor::open(node.machine(), page.value_or(Page()), after);
     if (!cursor) return scheduled.end(fail(std::move(cursor).error()));
-    std::make_shared<EventReading>(context, *this, *std::move(cursor), std::move(scheduled))->start();
-  };
-  if (serializable) return pending.schedule(kCostOfPage, read);
-  context.node.linearizable_read(within,
-                                 [read, pending = std::move(pending)](Result<void> confirmed) mutable {
-                                   if (!confirmed) return pending.end(fail(std::move(confirmed).error()));
-                                   pending.schedule(kCostOfPage, read);
-                                 });
+    std::make_shared<EventReading>(node, gate, *this, *std::move(cursor), std::move(scheduled))->start();
+  });
 }
 
 Result<LossList> ListLosses::read(const node::Node& node, const Gate& gate, UserId user) const {

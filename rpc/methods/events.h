@@ -6,18 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/result.h"
-#include "node/node.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 #include "state/timeline/event.h"
 
 /// The reads of the timeline. schema/api.capnp describes the fields.
 namespace holdfast::rpc {
-
-class Gate;
-class Pending;
-struct ServiceContext;
 
 /// Sent: DO NOT CHANGE THE NUMBERS.
 enum class EventKind : std::uint8_t { kService = 0, kLock = 1, kKey = 2, kCluster = 3 };
@@ -46,8 +40,12 @@ struct ListEvents {
   bool serializable = false;
   std::optional<Page> page = {};
 
+  using Declaration =
+      Declare<"list_events", EventList, level::kTimeline, Limits::kValidated, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, const Gate& gate, Pending pending) const;
 };
 
 struct LossList {
@@ -66,6 +64,10 @@ struct ListLosses {
   bool serializable = false;
   std::optional<Page> page = {};
 
+  using Declaration =
+      Declare<"list_losses", LossList, level::kTimeline, Limits::kMessageSize, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }
   Result<LossList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };

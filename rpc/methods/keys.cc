@@ -15,15 +15,6 @@ namespace holdfast::rpc {
 
 namespace {
 
-// Of a page, beside reading one key.
-constexpr std::size_t kPageCost = 64;
-
-/// Nearly all reads: the keys as they are.
-bool is_plain(const GetRange& wanted) {
-  return !wanted.revision && wanted.sort_by == SortBy::kKey && !wanted.descending && wanted.skip == 0 &&
-         !wanted.mod_revision.is_set() && !wanted.create_revision.is_set();
-}
-
 RangePage read_newest(const state::Machine& machine, const GetRange& wanted) {
   RangePage page;
   page.revision = machine.revision();
@@ -61,18 +52,11 @@ Error is_behind(const state::Machine& machine) {
           machine.revision()};
 }
 
-/// Runs `ready` once this member may look at its state for that read.
-template <typename Ready>
-void confirm(node::Node& node, bool serializable, Duration within, Ready ready) {
-  if (serializable) return ready(Result<void>());
-  node.linearizable_read(within, std::move(ready));
-}
-
 /// Ends `pending` with what a read of the past comes to. `begin` is given where to say that, and returns the
 /// reading.
 template <typename Found, typename Begin>
 void read_past(Pending pending, Begin begin) {
-  pending.schedule(kPageCost, [begin = std::move(begin)](Pending wanted) mutable {
+  pending.schedule(kCostOfPage, [begin = std::move(begin)](Pending wanted) mutable {
     struct Work {
       explicit Work(Pending from) : pending(std::move(from)) {}
       Pending pending;
@@ -105,67 +89,50 @@ Result<void> GetRange::validate() const {
   return fail(Errc::kInvalidArgument, "this version does not support the requested sort order");
 }
 
-void GetRange::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  if (auto valid = validate(); !valid) return pending.end(fail(std::move(valid.error())));
-  // This is the call's, which is there while the answer is wanted.
-  confirm(context.node, serializable, within,
-          [this, &context, pending = std::move(pending)](Result<void> confirmed) mutable {
-            if (!pending.is_wanted()) return;
-            const state::Machine& machine = context.node.machine();
-            if (confirmed) confirmed = check_epoch(machine, *this);
-            if (confirmed && serializable && revision > machine.revision())
-              confirmed = fail(is_behind(machine));
-            if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-            const std::size_t cost = range.is_one_key() ? 1 : kPageCost;
-            if (is_plain(*this)) {
-              return pending.schedule_response(cost, [this, &machine]() -> Result<Answer> {
-                RangePage page = read_newest(machine, *this);
-                page.epoch = machine.epochs().at(page.revision);
-                return Answer(std::move(page));
-              });
-            }
-            read_past<RangePage>(std::move(pending), [this, &context, &machine](auto done) {
-              auto found = [&machine, done = std::move(done)](Result<RangePage> page) mutable {
-                if (page) page->epoch = machine.epochs().at(page->revision);
-                done(std::move(page));
-              };
-              return read_range(context.loop, context.node, *this, revision ? revision : machine.revision(),
-                                limits::kMaxReadPageBytes, std::move(found));
-            });
-          });
-}
-
-void ListChanges::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
-  confirm(node, serializable, within,
-          [this, &node, pending = std::move(pending)](Result<void> confirmed) mutable {
-            if (!pending.is_wanted()) return;
-            if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-            read_past<node::ChangesPage>(std::move(pending), [this, &node](auto done) {
-              const std::uint64_t most = limit == 0 ? limits::kMaxReadPageEntries : limit;
-              const Revision newest = node.machine().revision();
-              auto found = [newest, done = std::move(done)](Result<node::ChangesPage> page) mutable {
-                if (page) page->revision = newest;
-                done(std::move(page));
-              };
-              return node.past_reads().read(
-                  node::PastChanges{range, before, std::min<std::uint64_t>(most, limits::kMaxReadPageEntries),
-                                    limits::kMaxReadPageBytes, after},
-                  std::move(found));
-            });
-          });
-}
-
-void FindRevision::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
-  confirm(node, false, within, [this, &node, pending = std::move(pending)](Result<void> confirmed) mutable {
-    if (!pending.is_wanted()) return;
-    if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-    read_past<state::Done>(std::move(pending), [this, &node](auto done) {
-      return node.past_reads().find_revision(time, node.wall_time(),
-                                             [done = std::move(done)](Result<Revision> found) mutable {
-                                               if (!found) return done(fail(std::move(found.error())));
-                                               done(state::Done{*found});
-                                             });
+void GetRange::start(Loop& loop, node::Node& node, Pending pending) const {
+  const state::Machine& machine = node.machine();
+  if (auto same = check_epoch(machine, *this); !same) return pending.end(fail(std::move(same.error())));
+  if (serializable && revision > machine.revision()) return pending.end(fail(is_behind(machine)));
+  if (is_plain()) {
+    const std::size_t cost = range.is_one_key() ? 1 : kCostOfPage;
+    return pending.schedule_response(cost, [this, &machine](Pending&) -> Result<Answer> {
+      RangePage page = read_newest(machine, *this);
+      page.epoch = machine.epochs().at(page.revision);
+      return Answer(std::move(page));
     });
+  }
+  read_past<RangePage>(std::move(pending), [this, &loop, &node, &machine](auto done) {
+    auto found = [&machine, done = std::move(done)](Result<RangePage> page) mutable {
+      if (page) page->epoch = machine.epochs().at(page->revision);
+      done(std::move(page));
+    };
+    return read_range(loop, node, *this, revision ? revision : machine.revision(), limits::kMaxReadPageBytes,
+                      std::move(found));
+  });
+}
+
+void ListChanges::start(node::Node& node, Pending pending) const {
+  read_past<node::ChangesPage>(std::move(pending), [this, &node](auto done) {
+    const std::uint64_t most = limit == 0 ? limits::kMaxReadPageEntries : limit;
+    const Revision newest = node.machine().revision();
+    auto found = [newest, done = std::move(done)](Result<node::ChangesPage> page) mutable {
+      if (page) page->revision = newest;
+      done(std::move(page));
+    };
+    return node.past_reads().read(
+        node::PastChanges{range, before, std::min<std::uint64_t>(most, limits::kMaxReadPageEntries),
+                          limits::kMaxReadPageBytes, after},
+        std::move(found));
+  });
+}
+
+void FindRevision::start(node::Node& node, Pending pending) const {
+  read_past<state::Done>(std::move(pending), [this, &node](auto done) {
+    auto found = [done = std::move(done)](Result<Revision> revision) mutable {
+      if (!revision) return done(fail(std::move(revision.error())));
+      done(state::Done{*revision});
+    };
+    return node.past_reads().find_revision(time, node.wall_time(), std::move(found));
   });
 }
 
@@ -184,20 +151,12 @@ config::Delete DeleteRange::operation(const node::Node& node) const {
   return bounded;
 }
 
-/// A revision that does not exist yet is refused; which one is the newest only a linearizable read can say.
-void Compact::start(ServiceContext& context, const CallOptions& options, Duration within,
-                    Pending pending) const {
-  const Instant deadline = context.loop.now() + within;
-  context.node.linearizable_read(within, [&context, first = first, options, deadline,
-                                          pending = std::move(pending)](Result<void> read) mutable {
-    const Revision end = context.node.machine().revision().next();
-    if (read) read = check_compaction(first, end);
-    if (!read) return pending.end(fail(std::move(read.error())));
-    const Duration left = std::max<Duration>(deadline - context.loop.now(), Duration(0));
-    propose<state::Done>(context, state::CompactHistory{first ? first : end}, options, left,
-                         std::move(pending),
-                         [](Pending wanted, const state::Done& done) { wanted.end(Answer(done)); });
-  });
+/// The route is linearizable, so that a revision is rejected only if it really does not exist yet.
+void Compact::start(const node::Node& node, Proposer& proposer, Duration within, Pending pending) const {
+  const Revision end = node.machine().revision().next();
+  if (auto exists = check_compaction(first, end); !exists)
+    return pending.end(fail(std::move(exists.error())));
+  proposer.write<state::Done>({state::CompactHistory{first ? first : end}}, within, std::move(pending));
 }
 
 }  // namespace holdfast::rpc

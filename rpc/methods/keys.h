@@ -4,18 +4,13 @@
 #include <string>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
-#include "base/time.h"
 #include "config/config_table.h"
 #include "node/history/past_reads.h"
-#include "node/node.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
-class Pending;
+class Loop;
 
 struct RangePage {
   Revision revision;
@@ -57,8 +52,20 @@ struct GetRange {
   std::uint64_t skip = 0;
   bool uncounted = false;  ///< the count may be left out
 
+  /// True for nearly all reads: the current keys, in order and without filters.
+  bool is_plain() const {
+    return !revision && sort_by == SortBy::kKey && !descending && skip == 0 && !mod_revision.is_set() &&
+           !create_revision.is_set();
+  }
+
+  using Declaration = Declare<"get_range", RangePage, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.keys(How::kRead, range); }
+  std::uint16_t level_of_fields() const { return is_plain() ? level::kFirst : level::kSecondRelease; }
+  node::Subject waits_for(SubjectStorage&) const { return {node::Subject::Kind::kKeys, &range}; }
+  Revision fixed_revision() const { return revision; }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(Loop& loop, node::Node& node, Pending pending) const;
 };
 
 /// Past changes of a range, the newest first, those of a revision in order of key: at most as many as a page
@@ -71,7 +78,11 @@ struct ListChanges {
   std::string after = {};
   bool serializable = false;
 
-  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration =
+      Declare<"list_changes", node::ChangesPage, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.keys(How::kRead, range); }
+  void start(node::Node& node, Pending pending) const;
 };
 
 /// The newest revision that was made at `time` or earlier.
@@ -79,13 +90,28 @@ struct ListChanges {
 struct FindRevision {
   WallTime time{0};
 
-  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration =
+      Declare<"find_revision", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember); }
+  void add_uses(Uses& uses) const { uses.login(); }
+  void start(node::Node& node, Pending pending) const;
+};
+
+template <>
+struct Write<config::Put> : DeclareWrite<"put", config::Put, state::Done, Limits::kRequestSize> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  std::size_t content_bytes() const { return request.key.size() + request.value.size(); }
+  void audit(AuditRecord& record) const { record.lease(request.lease); }
 };
 
 /// What one command removes at most follows from the feature level.
 struct DeleteRange {
   config::Delete remove;
 
+  using Declaration =
+      Declare<"delete_range", state::Deleted, level::kFirst, Limits::kOperation, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void add_uses(Uses& uses) const { state::OperationTraits<config::Delete>::add_uses(remove, uses); }
   Result<void> validate() const;
   config::Delete operation(const node::Node& node) const;
 };
@@ -95,7 +121,12 @@ struct DeleteRange {
 struct Compact {
   Revision first;
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"compact", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const {
+    return {AnsweredBy::kLeader, IfLost::kUnknown, Consistency::kLinearizable, Route::kCompaction};
+  }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void start(const node::Node& node, Proposer& proposer, Duration within, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

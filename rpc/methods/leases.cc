@@ -108,8 +108,12 @@ Result<void> KeepAlive::validate() const {
                                         std::to_string(leases.size()) + "; use several requests");
 }
 
-void KeepAlive::start(node::Node& node, const CallOptions&, Duration within, Pending pending) const {
-  if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid.error())));
+void KeepAlive::add_uses(Uses& uses) const {
+  for (const LeaseId id : leases) uses.found.push_back({How::kWrite, What::kRenewal, {}, id});
+  if (leases.empty()) uses.login();
+}
+
+void KeepAlive::start(node::Node& node, Duration within, Pending pending) const {
   auto done = [&node, has_claims = !claims.empty(), pending = std::move(pending)](auto kept) mutable {
     if (!kept) return pending.end(fail(std::move(kept.error())));
     pending.end(Answer(answer_of(*kept, node.machine(), has_claims)));

@@ -6,17 +6,23 @@
 #include <vector>
 
 #include "base/claim_verdict.h"
-#include "base/ids.h"
-#include "base/result.h"
-#include "base/time.h"
-#include "node/node.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-class Gate;
-class Pending;
+template <>
+struct Write<state::GrantLease>
+    : DeclareWrite<"grant_lease", state::GrantLease, state::LeaseGranted, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const { record.resource(request.id); }
+};
+
+template <>
+struct Write<state::RevokeLease>
+    : DeclareWrite<"revoke_lease", state::RevokeLease, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered | Route::kRelease); }
+};
 
 struct KeptAlive {
   std::vector<milliseconds> ttls;  ///< of each lease asked for, in that order; zero: it was not extended
@@ -32,8 +38,13 @@ struct KeepAlive {
   /// Empty, or one for each lease. An older leader ignores the field, and reports no feature level.
   std::vector<ClaimBelief> claims = {};
 
+  using Declaration = Declare<"keep_alive", KeptAlive, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kLeader); }
+  void add_uses(Uses& uses) const;
+  Credentials credentials() const { return Credentials::kExpiredToken; }
+  AuditCategory audit_category() const { return AuditCategory::kRenewal; }
   Result<void> validate() const;
-  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, Duration within, Pending pending) const;
 };
 
 struct LeaseDetails {
@@ -49,6 +60,9 @@ struct ShowLease {
   std::optional<Page> page = {};
   bool serializable = false;
 
+  using Declaration = Declare<"show_lease", LeaseDetails, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
+  void add_uses(Uses& uses) const { uses.lease(How::kRead, lease); }
   Result<LeaseDetails> read(const node::Node& node) const;
 };
 
@@ -61,6 +75,10 @@ struct ListLeases {
   std::optional<Page> page = {};
   bool serializable = false;
 
+  using Declaration =
+      Declare<"list_leases", LeaseList, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }
   Result<LeaseList> read(const node::Node& node) const;
   static void filter(const node::Node& node, const Gate& gate, UserId user, LeaseList& list);
@@ -71,9 +89,12 @@ struct AttachedKeys {
   std::vector<std::string> keys;
 };
 struct ListAttachedKeys {
-  static constexpr bool serializable = false;
   LeaseId lease;
 
+  using Declaration =
+      Declare<"list_attached_keys", AttachedKeys, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { uses.lease(How::kRead, lease); }
   Result<AttachedKeys> read(const node::Node& node) const;
 };
 
@@ -83,14 +104,20 @@ struct LeaseIds {
 /// All leases, however many, from the member that received the call. Only the leader tracks the remaining
 /// times, so the order on a follower is approximate.
 struct ListLocalLeaseIds {
-  static constexpr bool serializable = false;
-
+  using Declaration =
+      Declare<"list_local_lease_ids", LeaseIds, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { uses.login(); }
   Result<LeaseIds> read(const node::Node& node) const;
   static void filter(const node::Node& node, const Gate& gate, UserId user, LeaseIds& ids);
 };
 /// All leases from the leader, in the order in which they expire. An internal method.
 /// Errors: kLimitExceeded, if the list might not fit in a message; kNotEnabled, if the leader is too old.
 struct ListLeaseIds {
+  using Declaration =
+      Declare<"list_lease_ids", LeaseIds, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  Route route() const { return Route::read(AnsweredBy::kLeader); }
+  void add_uses(Uses& uses) const { uses.login(); }
   Result<LeaseIds> read(const node::Node& node) const;
   static constexpr auto filter = ListLocalLeaseIds::filter;
 };

@@ -2,9 +2,9 @@
 #include <iterator>
 #include <utility>
 
+#include "rpc/auth/gate.h"
 #include "rpc/methods/locks.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
 #include "rpc/wire_size.h"
 #include "state/rolling_digest.h"
 
@@ -189,10 +189,20 @@ Result<LockList> ShowLocks::read(const node::Node& node, const Gate& gate, UserI
 }
 
 Result<LockChecked> CheckLock::read(const node::Node& node) const {
-  if (Result<void> valid = state::check_name("the lock's name", lock); !valid)
-    return fail(std::move(valid).error());
   const state::Machine& machine = node.machine();
   return LockChecked{machine.locks().find_holder(lock, token) != nullptr, machine.revision()};
+}
+
+Route InspectLocks::route() const {
+  // Any member serves the many observers of a lock's holders. Only the leader knows the ages of the waiters.
+  return Route::read(holders_only ? AnsweredBy::kAnyMember : AnsweredBy::kLeader, serializable,
+                     wait > milliseconds(0) ? Route::kWaitsForChange : Route::kNoFlags);
+}
+
+node::Subject InspectLocks::waits_for(SubjectStorage& /*storage*/) const {
+  using enum node::Subject::Kind;
+  if (cycles) return {kLocks};  // a cycle can run through any lock
+  return {holders_only ? kLockHolders : kLocks, nullptr, lock};
 }
 
 Result<void> InspectLocks::validate() const {
@@ -228,29 +238,24 @@ Result<HeldKeyList> ListHeldKeys::read(const node::Node& node, const Gate& gate,
   return pager->finish(std::move(list), "the held keys");
 }
 
-void InspectLocks::start(ServiceContext& context, const CallOptions& options, Duration within,
+void InspectLocks::start(const node::Node& node, const Gate& gate, ParkedCalls& parked,
                          Pending pending) const {
-  if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
-  const Duration max_wait = std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), options.timeout / 2);
-  auto read = [&context, this, max_wait](Pending scheduled) {
-    Result<LockReport> report = report_of(*this, context.node, context.gate, scheduled.user());
-    if (!report || report->digest != seen || max_wait == Duration(0) || context.parked.is_stopping())
+  const Duration max_wait =
+      std::min<Duration>(std::min(wait, limits::kMaxCallTimeout), pending.options().timeout / 2);
+  auto read = [this, &node, &gate, &parked, max_wait](Pending scheduled) {
+    Result<LockReport> report = report_of(*this, node, gate, scheduled.user());
+    if (!report || report->digest != seen || max_wait == Duration(0) || parked.is_stopping())
       return scheduled.end(as_answer(std::move(report)));
     const auto kind = holders_only ? node::Subject::Kind::kLockHolders : node::Subject::Kind::kLocks;
     const auto await_change = [&](Callback<void()> wake) {
-      return context.parked.await_change({kind, nullptr, lock}, report->revision, max_wait, std::move(wake));
+      return parked.await_change({kind, nullptr, lock}, report->revision, max_wait, std::move(wake));
     };
     // No second confirmation is needed: the state is at least as new as when the read was confirmed.
-    scheduled.park(await_change, [&context, this](Pending woken) {
-      woken.end(as_answer(report_of(*this, context.node, context.gate, woken.user())));
+    scheduled.park(await_change, [this, &node, &gate](Pending woken) {
+      woken.end(as_answer(report_of(*this, node, gate, woken.user())));
     });
   };
-  if (serializable) return pending.schedule(cost_of(*this), read);
-  context.node.linearizable_read(
-      within, [read, cost = cost_of(*this), pending = std::move(pending)](Result<void> confirmed) mutable {
-        if (!confirmed) return pending.end(fail(std::move(confirmed).error()));
-        pending.schedule(cost, read);
-      });
+  pending.schedule(cost_of(*this), read);
 }
 
 }  // namespace holdfast::rpc

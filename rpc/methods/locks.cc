@@ -105,24 +105,32 @@ Result<void> AcquireLock::validate() const {
   return state::OperationTraits<lock::Acquire>::validate(acquire);
 }
 
+std::uint16_t AcquireLock::level_of_fields() const {
+  // A leader may ignore these two terms, as start() does below their levels.
+  lock::Acquire essential = acquire;
+  essential.terms.around.clear();
+  essential.terms.inside.clear();
+  return std::max(state::level_with_order(essential),
+                  returns_when_queued ? level::kClaimGroups : level::kFirst);
+}
+
 /// The call's timeout bounds finding the leader and joining the queue. In the queue, the claim's own deadline
 /// counts, and the log keeps it.
-void AcquireLock::start(ServiceContext& context, const CallOptions& options, Duration within,
-                        Pending pending) const {
+void AcquireLock::start(node::Node& node, Proposer& proposer, Duration within, Pending pending) const {
   if (returns_when_queued) {
-    if (auto able = check_can_enqueue(context.node); !able) return pending.end(fail(std::move(able).error()));
+    if (auto able = check_can_enqueue(node); !able) return pending.end(fail(std::move(able).error()));
   }
-  if (is_new_claim_of_unlocked_lease(context.node.machine(), acquire))
-    return pending.end(state::unlocked_lease());
-  lock::Acquire proposed = acquire;
+  if (is_new_claim_of_unlocked_lease(node.machine(), acquire)) return pending.end(state::unlocked_lease());
+  Proposal proposal{acquire};
+  auto& proposed = std::get<lock::Acquire>(proposal.operation);
   // They serve only to show cycles: a lock is not refused for them.
-  const std::uint16_t level = context.node.machine().feature_level();
+  const std::uint16_t level = node.machine().feature_level();
   if (level < state::level::kLockModes) proposed.terms.around.clear();
   // Without nesting, the request waits for its turn.
   if (level < state::level::kLockNesting) proposed.terms.inside.clear();
-  propose<state::LockAnswer>(
-      context, std::move(proposed), options, within, std::move(pending),
-      [&node = context.node, this](Pending wanted, const state::LockAnswer& answer) {
+  proposer.propose<state::LockAnswer>(
+      std::move(proposal), within, std::move(pending),
+      [&node, this](Pending wanted, const state::LockAnswer& answer) {
         const lock::Acquired& acquired = answer.acquired;
         if (acquired.token)
           return wanted.end(Answer(node::Grant{acquired.token, answer.revision, acquired.outer_lease}));
@@ -135,12 +143,11 @@ Result<void> DowngradeLock::validate() const {
   return state::OperationTraits<lock::Downgrade>::validate(downgrade);
 }
 
-void DowngradeLock::start(ServiceContext& context, const CallOptions& options, Duration within,
-                          Pending pending) const {
-  propose<state::LockAnswer>(context, downgrade, options, within, std::move(pending),
-                             [](Pending wanted, const state::LockAnswer& answer) {
-                               wanted.end(Answer(node::Grant{answer.acquired.token, answer.revision}));
-                             });
+void DowngradeLock::start(Proposer& proposer, Duration within, Pending pending) const {
+  proposer.propose<state::LockAnswer>(
+      {downgrade}, within, std::move(pending), [](Pending wanted, const state::LockAnswer& answer) {
+        wanted.end(Answer(node::Grant{answer.acquired.token, answer.revision}));
+      });
 }
 
 }  // namespace holdfast::rpc

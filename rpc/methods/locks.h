@@ -5,20 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
-#include "base/time.h"
 #include "lock/cycles.h"
 #include "lock/lock_table.h"
-#include "node/node.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
-class Gate;
-class Pending;
+class ParkedCalls;
 
 /// Answered with a node::Grant when the lock is granted. A call that is dropped ends only the waiting: the
 /// claim stays, and asking again meets it. Errors: of the lock table and of node::Grants.
@@ -27,16 +21,59 @@ struct AcquireLock {
   /// locks/enqueue: a claim that has to wait is answered immediately, with the token zero.
   bool returns_when_queued = false;
 
+  using Declaration = Declare<"acquire_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone>;
+  Route route() const {
+    return Route::write(IfLost::kRepeat,
+                        acquire.queue && !returns_when_queued ? Route::kWaitsForLock : Route::kNoFlags);
+  }
+  void add_uses(Uses& uses) const { state::OperationTraits<lock::Acquire>::add_uses(acquire, uses); }
+  std::uint16_t level_of_fields() const;
+  void audit(AuditRecord& record) const { record.lease(acquire.lease); }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(node::Node& node, Proposer& proposer, Duration within, Pending pending) const;
 };
 
 /// Answered with a node::Grant that has the token of the shared hold.
 struct DowngradeLock {
   lock::Downgrade downgrade;
 
+  using Declaration =
+      Declare<"downgrade_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone>;
+  Route route() const { return Route::write(IfLost::kRepeat); }
+  void add_uses(Uses& uses) const { state::OperationTraits<lock::Downgrade>::add_uses(downgrade, uses); }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(Proposer& proposer, Duration within, Pending pending) const;
+};
+
+template <>
+struct Write<state::CancelAcquire>
+    : DeclareWrite<"cancel_acquire", state::CancelAcquire, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kRepeat, Route::kRelease); }
+  void audit(AuditRecord& record) const { record.lease(request.lease); }
+};
+
+template <>
+struct Write<state::ReleaseLock>
+    : DeclareWrite<"release_lock", state::ReleaseLock, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered | Route::kRelease); }
+  void audit(AuditRecord& record) const { record.fencing_token(request.token); }
+};
+
+template <>
+struct Write<lock::Unlock> : DeclareWrite<"unlock", lock::Unlock, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const { record.fencing_token(request.token); }
+};
+
+template <>
+struct Write<state::Proclaim> : DeclareWrite<"proclaim", state::Proclaim, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+};
+
+template <>
+struct Write<state::AskToResign>
+    : DeclareWrite<"ask_to_resign", state::AskToResign, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
 };
 
 struct LockDetails {
@@ -74,6 +111,12 @@ struct ShowLocks {
   std::string lock;
   std::optional<Page> page = {};
 
+  using Declaration = Declare<"show_locks", LockList, level::kFirst, Limits::kMessageSize, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kLeader); }
+  void add_uses(Uses& uses) const {
+    lock.empty() ? uses.login() : uses.names(How::kRead, What::kLocks, lock);
+  }
+  node::Subject waits_for(SubjectStorage&) const { return {node::Subject::Kind::kLocks, nullptr, lock}; }
   std::size_t cost() const { return kCostOfPage; }
   Result<LockList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
@@ -98,8 +141,15 @@ struct InspectLocks {
   std::optional<Page> page = {};
   bool serializable = false;
 
+  using Declaration =
+      Declare<"inspect_locks", LockReport, level::kFirst, Limits::kValidated, Filter::kInRead>;
+  Route route() const;
+  void add_uses(Uses& uses) const {
+    lock.empty() ? uses.login() : uses.names(How::kRead, What::kLocks, lock);
+  }
+  node::Subject waits_for(SubjectStorage& storage) const;
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(const node::Node& node, const Gate& gate, ParkedCalls& parked, Pending pending) const;
 };
 
 struct HeldKeyList {
@@ -121,6 +171,10 @@ struct ListHeldKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
+  using Declaration =
+      Declare<"list_held_keys", HeldKeyList, level::kTimeline, Limits::kMessageSize, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }
   Result<HeldKeyList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
@@ -133,6 +187,10 @@ struct CheckLock {
   std::string lock;
   Token token;
 
+  using Declaration = Declare<"check_lock", LockChecked, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember); }
+  void add_uses(Uses& uses) const { uses.names(How::kRead, What::kLocks, lock); }
+  Result<void> validate() const { return state::check_name("the lock's name", lock); }
   Result<LockChecked> read(const node::Node& node) const;
 };
 

@@ -5,9 +5,9 @@
 #include "base/crc32c.h"
 #include "base/limits.h"
 #include "config/key_value.h"
+#include "rpc/member_info.h"
 #include "rpc/pending.h"
 #include "rpc/reads/range_read.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -22,18 +22,14 @@ std::uint32_t add_key(std::uint32_t hash, const config::KeyValue& key) {
   return crc32c_number(hash, key.lease().value());
 }
 
-// Of a page of keys, beside reading one.
-constexpr std::size_t kHashedPageCost = 64;
-
 /// Page by page, each in its connection's turn.
 class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
  public:
-  KeysHasher(Loop& loop, node::Node& node, node::FairTaskQueue& answers, const CallOptions& options,
-             Revision at, Pending pending)
+  KeysHasher(Loop& loop, node::Node& node, node::FairTaskQueue& answers, Revision at, Pending pending)
       : loop_(loop),
         node_(node),
         answers_(answers),
-        connection_(options.connection()),
+        connection_(pending.options().connection()),
         at_(at),
         epoch_(epoch()),
         pending_(std::move(pending)) {
@@ -51,7 +47,7 @@ class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
   std::uint64_t epoch() const { return node_.machine().epochs().at(at_); }
 
   void read_on() {
-    answers_.add(connection_, kHashedPageCost, [weak = weak_from_this()] {
+    answers_.add(connection_, kCostOfPage, [weak = weak_from_this()] {
       const auto alive = weak.lock();
       if (!alive) return;
       alive->reading_ =
@@ -94,36 +90,30 @@ Result<Health> CheckHealth::read(const node::Node& node) const {
   return Health{node.conditions(), node.is_stopping(), node.leader().has_value()};
 }
 
-Result<Admitted> ReadMetrics::read(const node::Node& /*node*/) const { return Admitted(); }
-
 Result<StateDigest> DigestState::read(const node::Node& node) const {
   return StateDigest{node.machine().digest()};
 }
 
-void HashKeys::start(ServiceContext& context, const CallOptions& options, Duration /*within*/,
-                     Pending pending) const {
-  const Revision newest = context.node.machine().revision();
+void HashKeys::start(Loop& loop, node::Node& node, node::FairTaskQueue& answers, Pending pending) const {
+  const Revision newest = node.machine().revision();
   if (at > newest) {
     return pending.end(fail(Errc::kFutureRevision,
                             "revision " + std::to_string(at.value()) + " does not exist on this member yet",
                             newest));
   }
-  KeysHasher::begin(std::make_shared<KeysHasher>(context.loop, context.node, context.answers, options,
-                                                 at ? at : newest,
+  KeysHasher::begin(std::make_shared<KeysHasher>(loop, node, answers, at ? at : newest,
                                                  std::move(pending)));  // owner: the call
 }
 
-void WriteCheckpoint::start(node::Node& node, const CallOptions& /*options*/, Duration /*within*/,
-                            Pending pending) const {
+void WriteCheckpoint::start(node::Node& node, Pending pending) const {
   pending.reached(Pending::Point::kQueued);
   const Revision written = node.machine().revision();
   node.write_checkpoint(
       [written, pending = std::move(pending)]() mutable { pending.end(Answer(state::Done{written})); });
 }
 
-void MakeBackup::start(ServiceContext& context, const CallOptions& /*options*/, Duration within,
-                       Pending pending) const {
-  node::Backups* const backups = context.data_directory.backups;
+void MakeBackup::start(node::Node& node, const MemberInfo& member, Duration within, Pending pending) const {
+  node::Backups* const backups = member.data_directory.backups;
   if (!backups) return pending.end(fail(Errc::kInvalidArgument, "this member does not support backups"));
   pending.reached(Pending::Point::kQueued);
   auto make = [backups, or_what_it_has = or_what_it_has,
@@ -136,7 +126,7 @@ void MakeBackup::start(ServiceContext& context, const CallOptions& /*options*/, 
     });
   };
   if (serializable) return make({});
-  context.node.linearizable_read(within, std::move(make));
+  node.linearizable_read(within, std::move(make));
 }
 
 }  // namespace holdfast::rpc

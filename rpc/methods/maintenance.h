@@ -7,18 +7,15 @@
 #include <vector>
 
 #include "base/callback.h"
-#include "base/ids.h"
-#include "base/result.h"
 #include "node/condition.h"
-#include "node/node.h"
 #include "node/ports/backups.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 
 /// What operators, and what watches over a cluster, ask of one member. None of it is passed on.
 namespace holdfast::rpc {
 
-struct ServiceContext;
-class Pending;
+class Loop;
+struct MemberInfo;
 
 struct Health {
   std::vector<node::Condition> conditions;  ///< that keep the member from doing its part; the gravest first
@@ -26,13 +23,19 @@ struct Health {
   bool knows_leader = false;
 };
 struct CheckHealth {
+  using Declaration = Declare<"check_health", Health, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses&) const {}  // load balancers use it
   Result<Health> read(const node::Node& node) const;
 };
 
-/// The caller may have what it asked for, which its protocol takes from the counters.
-struct Admitted {};
+/// The response refers to the components that keep the metrics. The protocol formats them.
 struct ReadMetrics {
-  Result<Admitted> read(const node::Node& node) const;
+  using Declaration =
+      Declare<"read_metrics", const MemberInfo*, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses&) const {}
+  Result<const MemberInfo*> read(const MemberInfo& member) const { return &member; }
 };
 
 /// A number of everything that was ever applied here: equal on members that have applied as much.
@@ -40,6 +43,10 @@ struct StateDigest {
   std::uint64_t value = 0;
 };
 struct DigestState {
+  using Declaration =
+      Declare<"digest_state", StateDigest, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   Result<StateDigest> read(const node::Node& node) const;
 };
 
@@ -52,13 +59,20 @@ struct KeysHash {
 struct HashKeys {
   Revision at;  ///< zero: the newest that this member has
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"hash_keys", KeysHash, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember, /*serializable=*/true); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void start(Loop& loop, node::Node& node, node::FairTaskQueue& answers, Pending pending) const;
 };
 
 /// Answered once all that was applied here by now is in a checkpoint. That lets go of the log below it, and
 /// of compacted history.
 struct WriteCheckpoint {
-  void start(node::Node& node, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration =
+      Declare<"write_checkpoint", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  void start(node::Node& node, Pending pending) const;
 };
 
 /// A backup that a member has made of its state. Its file is there as long as this.
@@ -84,7 +98,16 @@ struct MakeBackup {
   bool serializable = false;    ///< of what it has; else it brings itself up to date first
   bool or_what_it_has = false;  ///< if it cannot do so in time: that may be all that is left
 
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  using Declaration = Declare<"make_backup", std::shared_ptr<const Backup>, level::kFirst,
+                              Limits::kMessageSize, Filter::kNone>;
+  Route route() const {
+    return serializable ? Route::read(AnsweredBy::kThisMember, true) : Route::to(AnsweredBy::kThisMember);
+  }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
+  Credentials credentials() const {
+    return serializable ? Credentials::kLocalLogin : Credentials::kValidOnly;
+  }
+  void start(node::Node& node, const MemberInfo& member, Duration within, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

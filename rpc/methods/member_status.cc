@@ -8,8 +8,9 @@
 #include "base/version.h"
 #include "raft/quorum.h"
 #include "registry/catalog/catalog_table.h"
+#include "rpc/auth/gate.h"
+#include "rpc/member_info.h"
 #include "rpc/probes/probe_outcome.h"
-#include "rpc/service_context.h"
 #include "state/feature_level.h"
 
 namespace holdfast::rpc {
@@ -37,14 +38,14 @@ std::optional<node::Condition> checks_not_allowed(const catalog::CatalogTable& t
 }
 
 /// The member keeps serving with these faults, so they do not make it unhealthy.
-void add_fault_warnings(const ServiceContext& context, std::vector<node::Condition>& warnings) {
+void add_fault_warnings(const MemberInfo& self, std::vector<node::Condition>& warnings) {
   const auto is_damaged = [](const node::WriteCounters* file) { return file != nullptr && file->is_damaged; };
-  if (is_damaged(context.data_directory.log) || is_damaged(context.data_directory.checkpoint)) {
+  if (is_damaged(self.data_directory.log) || is_damaged(self.data_directory.checkpoint)) {
     warnings.push_back({"damaged",
                         "a file in its data directory is damaged, and it may be unable to restart; see "
                         "event=storage_damaged in its log, save a backup, and replace its data"});
   }
-  if (const milliseconds skew = context.node.clock_skew(); std::chrono::abs(skew) > auth::kMaxClockSkew) {
+  if (const milliseconds skew = self.node.clock_skew(); std::chrono::abs(skew) > auth::kMaxClockSkew) {
     const auto seconds = std::chrono::round<std::chrono::seconds>(std::chrono::abs(skew));
     warnings.push_back(
         {"clock_skew", "its clock is " + std::to_string(seconds.count()) +
@@ -87,15 +88,15 @@ int failure_tolerance(const raft::Membership& membership, std::span<const Member
   return std::max(spare(/*must_be_healthy=*/true), 0);
 }
 
-std::vector<MemberStatus> silent_members(const ServiceContext& context) {
+std::vector<MemberStatus> silent_members(const node::Node& node) {
   std::map<MemberId, MemberStatus> members;
-  const raft::Membership& membership = context.node.membership();
+  const raft::Membership& membership = node.membership();
   for (const auto* part : {&membership.voters, &membership.outgoing_voters, &membership.learners}) {
     for (const raft::Member& member : *part) {
       MemberStatus status;
       status.id = member.id;
       status.name = member.name;
-      status.endpoint = context.node.client_endpoint(member.id);
+      status.endpoint = node.client_endpoint(member.id);
       members.emplace(member.id, std::move(status));
     }
   }
@@ -105,52 +106,52 @@ std::vector<MemberStatus> silent_members(const ServiceContext& context) {
   return list;
 }
 
-MemberStatus own_status(const ServiceContext& context) {
-  const raft::Status raft = context.node.status();
-  const auto leader = context.node.leader();
+MemberStatus own_status(const MemberInfo& self) {
+  const raft::Status raft = self.node.status();
+  const auto leader = self.node.leader();
   MemberStatus status;
-  status.id = context.identity.member;
-  status.name = context.identity.name;
-  status.endpoint = context.identity.client_endpoint;
+  status.id = self.identity.member;
+  status.name = self.identity.name;
+  status.endpoint = self.identity.client_endpoint;
   status.role = raft.role;
   status.term = raft.term;
   status.commit = raft.commit;
-  status.applied = context.node.machine().applied();
+  status.applied = self.node.machine().applied();
   status.last_term = raft.last_term;
   status.last = raft.last;
   status.answered = true;
   // Released clients move their watches away from a member that reports no leader.
-  if (leader && !context.node.freshness().is_behind) status.leader = leader->name;
-  status.cluster = context.identity.cluster;
-  status.conditions = context.node.conditions();
-  for (const MemberId member : raft::all_members(context.node.membership())) {
-    if (raft::is_voter(context.node.membership(), member)) status.voters.push_back(member);
-    if (member != status.id) status.others.push_back({member, context.node.reaches(member), {}});
+  if (leader && !self.node.freshness().is_behind) status.leader = leader->name;
+  status.cluster = self.identity.cluster;
+  status.conditions = self.node.conditions();
+  for (const MemberId member : raft::all_members(self.node.membership())) {
+    if (raft::is_voter(self.node.membership(), member)) status.voters.push_back(member);
+    if (member != status.id) status.others.push_back({member, self.node.reaches(member), {}});
   }
-  if (context.data_directory.storage_use) status.storage = context.data_directory.storage_use();
-  status.first_watchable = context.node.machine().first_watchable();
-  status.history_limits = context.node.history_limits();
-  status.max_message_bytes = context.limits.frame_bytes();
+  if (self.data_directory.storage_use) status.storage = self.data_directory.storage_use();
+  status.first_watchable = self.node.machine().first_watchable();
+  status.history_limits = self.node.history_limits();
+  status.max_message_bytes = self.limits.frame_bytes();
   if (leader) status.leader_endpoint = leader->client_endpoint;
-  status.auth_mode = context.node.machine().auth().mode();
-  if (context.server.peer_authentication) {
-    PeerAuthentication peers = context.server.peer_authentication();
+  status.auth_mode = self.node.machine().auth().mode();
+  if (self.server.peer_authentication) {
+    PeerAuthentication peers = self.server.peer_authentication();
     status.checks_members = peers.checks_members;
     status.shared_ca = std::move(peers.shared_ca);
   }
   status.version = release_version();
-  status.feature_level = context.node.machine().feature_level();
+  status.feature_level = self.node.machine().feature_level();
   status.max_feature_level = state::kSupportedLevel;
-  status.would_refuse = context.gate.would_refuse();
-  const node::MemoryStatus memory = context.node.memory();
+  status.would_refuse = self.gate.would_refuse();
+  const node::MemoryStatus memory = self.node.memory();
   status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};
   if (memory.warning) status.warnings.push_back(*memory.warning);
-  add_fault_warnings(context, status.warnings);
-  if (context.node.is_leader()) {
-    if (auto warning = checks_not_allowed(context.node.machine().catalog()))
+  add_fault_warnings(self, status.warnings);
+  if (self.node.is_leader()) {
+    if (auto warning = checks_not_allowed(self.node.machine().catalog()))
       status.warnings.push_back(*std::move(warning));
   }
-  for (const raft::FollowerStatus& follower : context.node.followers()) {
+  for (const raft::FollowerStatus& follower : self.node.followers()) {
     for (MemberStatus::Other& other : status.others) {
       if (other.id == follower.id) other.match = follower.match;
     }

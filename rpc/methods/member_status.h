@@ -20,7 +20,7 @@ class Node;
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+struct MemberInfo;
 
 /// How well a member's peer port is protected.
 struct PeerAuthentication {
@@ -91,9 +91,9 @@ int failure_tolerance(const node::Node& node);
 /// The same, from the status of all members. A voter with a condition counts as failed.
 int failure_tolerance(const raft::Membership& membership, std::span<const MemberStatus> members);
 
-MemberStatus own_status(const ServiceContext& context);
+MemberStatus own_status(const MemberInfo& self);
 /// Every member once, in order of name, with nothing known but its name and address.
-std::vector<MemberStatus> silent_members(const ServiceContext& context);
+std::vector<MemberStatus> silent_members(const node::Node& node);
 
 /// Adds to each member's conditions what the others have seen of it: that they cannot send to it, and how far
 /// behind one is that cannot say so itself.

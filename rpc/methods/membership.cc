@@ -11,9 +11,9 @@
 #include "base/limits.h"
 #include "base/member_name.h"
 #include "node/membership/next_changes.h"
+#include "rpc/member_info.h"
 #include "rpc/methods/cluster.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
 #include "state/feature_level.h"
 
 namespace holdfast::rpc {
@@ -321,49 +321,48 @@ class MembershipChange {
   node::Lifetime lifetime_;
 };
 
-void change(ServiceContext& context, const std::string& name, Edit edit, Duration within, Pending pending) {
-  MembershipChange::begin(std::make_shared<MembershipChange>(context.loop, context.node, name,
-                                                             std::move(edit), within, std::move(pending)));
+void change(Loop& loop, node::Node& node, const std::string& name, Edit edit, Duration within,
+            Pending pending) {
+  MembershipChange::begin(
+      std::make_shared<MembershipChange>(loop, node, name, std::move(edit), within, std::move(pending)));
 }
 
 }  // namespace
 
-void AddMember::start(ServiceContext& context, const CallOptions&, Duration within, Pending pending) const {
-  const auto edit = [&context, request = *this](const raft::Membership& now) {
-    auto target = with_learner(now, context.identity.cluster, request.name, request.peer_address);
+void AddMember::start(Loop& loop, node::Node& node, const MemberInfo& member, Duration within,
+                      Pending pending) const {
+  const auto edit = [&member, request = *this](const raft::Membership& now) {
+    auto target = with_learner(now, member.identity.cluster, request.name, request.peer_address);
     const bool is_new = target && target->learners.size() > now.learners.size();
-    if (is_new && context.node.machine().feature_level() >= state::level::kManagedMembership)
+    if (is_new && member.node.machine().feature_level() >= state::level::kManagedMembership)
       target->learners.back().is_to_vote = request.is_to_vote;
     return target;
   };
-  change(context, name, edit, within, std::move(pending));
+  change(loop, node, name, edit, within, std::move(pending));
 }
 
-void PromoteMember::start(ServiceContext& context, const CallOptions&, Duration within,
-                          Pending pending) const {
+void PromoteMember::start(Loop& loop, node::Node& node, Duration within, Pending pending) const {
   const auto edit = [request = *this](const raft::Membership& now) {
     return with_promoted(now, request.name);
   };
-  change(context, name, edit, within, std::move(pending));
+  change(loop, node, name, edit, within, std::move(pending));
 }
 
-void RemoveMember::start(ServiceContext& context, const CallOptions&, Duration within,
-                         Pending pending) const {
+void RemoveMember::start(Loop& loop, node::Node& node, Duration within, Pending pending) const {
   const auto edit = [request = *this](const raft::Membership& now) { return without(now, request.name); };
-  change(context, name, edit, within, std::move(pending));
+  change(loop, node, name, edit, within, std::move(pending));
 }
 
-void ReplaceMember::start(ServiceContext& context, const CallOptions&, Duration within,
-                          Pending pending) const {
+void ReplaceMember::start(Loop& loop, node::Node& node, Duration within, Pending pending) const {
   const auto edit = [request = *this](const raft::Membership& now) {
     return with_replacement(now, request.name, request.new_name);
   };
-  change(context, new_name, edit, within, std::move(pending));
+  change(loop, node, new_name, edit, within, std::move(pending));
 }
 
-void ResizeCluster::start(ServiceContext& context, const CallOptions&, Duration within,
+void ResizeCluster::start(Loop& loop, node::Node& node, const MemberInfo& member, Duration within,
                           Pending pending) const {
-  const auto edit = [&pattern = context.member_pattern,
+  const auto edit = [&pattern = member.member_pattern,
                      request = *this](const raft::Membership& now) -> Result<raft::Membership> {
     // A leader without the option would never act on the size.
     auto target = with_size(pattern ? now : raft::Membership(), request.size);
@@ -374,19 +373,17 @@ void ResizeCluster::start(ServiceContext& context, const CallOptions&, Duration 
                 "the size is recorded, but " + pattern->name_of(in_use - 1) +
                     " has not been removed yet; a removal needs a majority of the remaining members");
   };
-  change(context, "", edit, within, std::move(pending));
+  change(loop, node, "", edit, within, std::move(pending));
 }
 
-void TransferLeadership::start(ServiceContext& context, const CallOptions&, Duration within,
-                               Pending pending) const {
-  node::Node& node = context.node;
+void TransferLeadership::start(node::Node& node, Duration within, Pending pending) const {
   auto tell = [&node, leader = name, pending = std::move(pending)](Result<void> done) mutable {
     if (!done) return pending.end(fail(std::move(done.error())));
     pending.end(Answer(LeadershipTransferred{leader, node.term()}));
   };
   const Result<raft::Member> next = voter_named(node.membership(), name);
   if (!next) return tell(fail(next.error()));
-  if (next->id == context.identity.member) return tell({});
+  if (next->id == node.id()) return tell({});
   node.transfer_leadership(next->id, within, std::move(tell));
 }
 

@@ -20,6 +20,8 @@ using PageEnd = std::optional<std::string>;
 
 /// What one page costs in the fair queue, in reads of one key.
 constexpr std::size_t kCostOfPage = 64;
+/// The cost up to which the tasks of one connection run together.
+constexpr std::size_t kCostPerTurn = 32;
 
 /// The item at which a page starts. Each list decides what the fields mean. All zero is the first item.
 struct Cursor {

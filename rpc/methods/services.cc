@@ -10,6 +10,7 @@
 #include "base/letter_case.h"
 #include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
+#include "schema/instance.h"
 
 namespace holdfast::rpc {
 
@@ -59,6 +60,21 @@ std::vector<registry::NamedCheck> named_checks(const catalog::CatalogTable& tabl
 }
 
 }  // namespace
+
+std::uint16_t Write<state::RegisterInstance>::level_of_fields() const {
+  // A client that registers again after an outage must succeed with a leader that ignores registered_at.
+  const std::uint16_t needed = state::level_with_order(request);
+  return needed == level::kThirdRelease ? level::kFirst : needed;
+}
+
+std::size_t Write<state::RegisterInstance>::content_bytes() const {
+  return request.service.size() + instance_text_bytes(request.instance);
+}
+
+void Write<state::RegisterInstance>::audit(AuditRecord& record) const {
+  record.details().text("instance", request.instance.id);
+  record.lease(request.instance.lease);
+}
 
 Result<ServiceList> ListServices::read(const node::Node& node, const Gate& gate, UserId user) const {
   auto pager = Pager::open(page);
@@ -126,6 +142,12 @@ std::vector<registry::Instance> member_instances(const node::Node& node) {
   return instances;
 }
 
+std::uint16_t ResolveService::level_of_fields() const {
+  if (routable || !filter.id.empty()) return level::kRouting;
+  const bool filters_by_details = !filter.health.empty() || !filter.zone.empty() || !filter.version.empty();
+  return filters_by_details ? level::kHealth : level::kFirst;
+}
+
 Result<InstanceList> ResolveService::read(const node::Node& node) const {
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
@@ -155,6 +177,16 @@ Result<InstanceList> ResolveService::read(const node::Node& node) const {
   }
   sort_nearest_first(list.instances, filter.near);
   return pager->finish(std::move(list), "the service's instances");
+}
+
+void ListInstances::add_uses(Uses& uses) const {
+  if (services.empty() || any_case) return uses.login();
+  for (const std::string& service : services) uses.names(How::kRead, What::kServices, service);
+}
+
+void ListInstances::audit(AuditRecord& record) const {
+  // A DNS query lists the empty name first.
+  if (any_case && services.size() > 1) record.resource("service:" + services[1]);
 }
 
 Result<ListedInstances> ListInstances::read(const node::Node& node) const {

@@ -7,15 +7,41 @@
 #include <utility>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
-#include "node/node.h"
 #include "registry/registry_table.h"
+#include "rpc/method.h"
 #include "rpc/methods/page.h"
 
 namespace holdfast::rpc {
 
-class Gate;
+template <>
+struct Write<state::RegisterInstance>
+    : DeclareWrite<"register_instance", state::RegisterInstance, state::Done, Limits::kRequestSize> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  std::uint16_t level_of_fields() const;
+  std::size_t content_bytes() const;
+  void audit(AuditRecord& record) const;
+};
+
+template <>
+struct Write<state::DeregisterInstance>
+    : DeclareWrite<"deregister_instance", state::DeregisterInstance, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
+};
+
+template <>
+struct Write<state::SetMaintenance>
+    : DeclareWrite<"set_maintenance", state::SetMaintenance, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
+};
+
+template <>
+struct Write<state::MarkInstance>
+    : DeclareWrite<"mark_instance", state::MarkInstance, state::Done, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
+};
 
 /// The listed instances of a service. An instance in maintenance is not counted under its health. A leader
 /// before 0.4.0 reports only `instances`.
@@ -37,6 +63,12 @@ struct ListServices {
   std::optional<Page> page = {};
   std::string search = {};  ///< a part of the name, or of an instance's tag or address, in any letter case
 
+  using Declaration =
+      Declare<"list_services", ServiceList, level::kFirst, Limits::kMessageSize, Filter::kInRead>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.login(); }
+  std::uint16_t level_of_fields() const { return search.empty() ? level::kFirst : level::kTimeline; }
+  node::Subject waits_for(SubjectStorage&) const { return {node::Subject::Kind::kServices}; }
   std::size_t cost() const { return kCostOfPage; }
   Result<ServiceList> read(const node::Node& node, const Gate& gate, UserId user) const;
 };
@@ -67,6 +99,14 @@ struct ResolveService {
   std::optional<Page> page = {};
   bool routable = false;  ///< only the instances that receive traffic
 
+  using Declaration =
+      Declare<"resolve_service", InstanceList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
+  void add_uses(Uses& uses) const { uses.names(How::kRead, What::kServices, service); }
+  std::uint16_t level_of_fields() const;
+  node::Subject waits_for(SubjectStorage&) const {
+    return {node::Subject::Kind::kServices, nullptr, service};
+  }
   std::size_t cost() const { return filter.id.empty() ? kCostOfPage : 1; }
   Result<InstanceList> read(const node::Node& node) const;
 };
@@ -86,6 +126,11 @@ struct ListInstances {
   bool any_case = false;
   bool serializable = false;
 
+  using Declaration =
+      Declare<"list_instances", ListedInstances, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember, serializable); }
+  void add_uses(Uses& uses) const;
+  void audit(AuditRecord& record) const;
   std::size_t cost() const { return kCostOfPage; }
   Result<ListedInstances> read(const node::Node& node) const;
   static void filter(const node::Node& node, const Gate& gate, UserId user, ListedInstances& listed);

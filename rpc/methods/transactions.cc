@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "base/limits.h"
@@ -128,7 +129,7 @@ class Completion : public std::enable_shared_from_this<Completion> {
   void finish() {
     if (error_) return pending_.end(fail(*std::move(error_)));
     if (pending_.has_room()) return pending_.end(Answer(std::move(draft_.answer)));
-    pending_.schedule_response(1, [answer = std::move(draft_.answer)]() mutable -> Result<Answer> {
+    pending_.schedule_response(1, [answer = std::move(draft_.answer)](Pending&) mutable -> Result<Answer> {
       return Answer(std::move(answer));
     });
   }
@@ -147,17 +148,16 @@ class Completion : public std::enable_shared_from_this<Completion> {
   std::optional<Error> error_;
 };
 
-void complete(ServiceContext& context, const Transact& request, const Transacted& outcome, bool is_logged,
-              Pending pending) {
+void complete(Loop& loop, node::Node& node, const Transact& request, const Transacted& outcome,
+              bool is_logged, Pending pending) {
   auto draft = draft_of(request, outcome);
   if (!draft) return pending.end(fail(reused_sequence()));
   if (draft->steps.reads.empty()) return pending.end(Answer(std::move(draft->answer)));
   const std::size_t cost = draft->cost();
-  auto begin = [&context, is_logged, draft = *std::move(draft)](Pending wanted) mutable {
-    std::make_shared<Completion>(context.loop, context.node, std::move(draft), is_logged, std::move(wanted))
-        ->start();
+  auto begin = [&loop, &node, is_logged, draft = *std::move(draft)](Pending wanted) mutable {
+    std::make_shared<Completion>(loop, node, std::move(draft), is_logged, std::move(wanted))->start();
   };
-  if (cost <= ServiceContext::kAnswersAtATime) return begin(std::move(pending));
+  if (cost <= kCostPerTurn) return begin(std::move(pending));
   pending.schedule(cost, std::move(begin));
 }
 
@@ -174,12 +174,12 @@ Transacted outcome_of(const Transaction& transaction, state::Branches::const_ite
   return outcome;
 }
 
-void read_only(ServiceContext& context, const Transact& request, Pending pending) {
-  const state::Machine& machine = context.node.machine();
+void read_only(Loop& loop, node::Node& node, const Transact& request, Pending pending) {
+  const state::Machine& machine = node.machine();
   const auto branches = state::decide(request.transaction, machine.config(), machine.locks());
   if (!branches) return pending.end(fail(branches.error()));
   auto next = branches->begin();
-  complete(context, request, outcome_of(request.transaction, next, machine.revision()), false,
+  complete(loop, node, request, outcome_of(request.transaction, next, machine.revision()), false,
            std::move(pending));
 }
 
@@ -197,37 +197,76 @@ Result<void> check_reads(const Transact& request) {
   return {};
 }
 
+/// `rest`: what the steps from here on read, one after the other. A request that was not checked may have
+/// fewer.
+void add_reads(const state::Transaction& transaction, std::span<const Transact::Read>& rest,
+               std::vector<Right>& found) {
+  const auto add = [&found](const config::KeyRange& range) {
+    found.push_back({Right::Kind::kKeys, Right::kRead, range.begin, range.end});
+  };
+  for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
+    for (const state::Step& step : *steps) {
+      if (const auto* const nested = std::get_if<state::Transaction>(&step)) {
+        add_reads(*nested, rest, found);
+        continue;
+      }
+      const Transact::Read read = rest.empty() ? Transact::Read() : rest.front();
+      rest = rest.subspan(rest.empty() ? 0 : 1);
+      if (std::holds_alternative<state::ReadStep>(step)) add(read.get.range);
+      if (!read.wants_replaced) continue;
+      if (const auto* const put = std::get_if<state::PutStep>(&step)) add(config::KeyRange::one(put->key));
+      if (const auto* const remove = std::get_if<state::DeleteStep>(&step)) add(remove->range);
+    }
+  }
+}
+
+/// The keys that the response may show.
+std::vector<Right> shown_keys(const Transact& request) {
+  std::span<const Transact::Read> rest = request.reads;
+  std::vector<Right> found;
+  add_reads(request.transaction, rest, found);
+  return found;
+}
+
 }  // namespace
+
+Route Transact::route() const {
+  if (!state::is_read_only(transaction)) return Route::write(IfLost::kUnknown, Route::kOrdered);
+  // A revision that this member does not have yet may exist.
+  const auto is_local = [](const Read& read) { return read.get.serializable && !read.get.revision; };
+  return Route::read(AnsweredBy::kAnyMember, !reads.empty() && std::ranges::all_of(reads, is_local));
+}
+
+void Transact::add_uses(Uses& uses) const {
+  state::OperationTraits<Transaction>::add_uses(transaction, uses);
+  for (const Right& read : shown_keys(*this)) uses.keys(How::kRead, {read.begin, read.end});
+  if (uses.found.empty()) uses.login();
+}
+
+std::uint16_t Transact::level_of_fields() const {
+  // A leader below kSecondRelease rejects transactions itself, but a later leader would ignore new fields.
+  const std::uint16_t needed = state::level_with_order(transaction);
+  return needed == level::kSecondRelease ? level::kFirst : needed;
+}
 
 Result<void> Transact::validate() const {
   auto valid = state::OperationTraits<Transaction>::validate(transaction);
   return valid ? check_reads(*this) : valid;
 }
 
-void Transact::start(ServiceContext& context, const CallOptions& options, Duration within,
+void Transact::start(Loop& loop, node::Node& node, Proposer& proposer, Duration within,
                      Pending pending) const {
-  const bool is_read_only = state::is_read_only(transaction);
-  // What is proposed is checked there.
-  if (auto valid = is_read_only ? validate() : check_reads(*this); !valid) {
+  const bool is_read_only = pending.route().is_read();
+  // The node validates a transaction that is proposed.
+  if (auto valid = is_read_only ? validate() : check_reads(*this); !valid)
     return pending.end(fail(std::move(valid.error())));
-  }
-  // This is the call's, which is there while the answer is wanted.
-  if (is_read_only) {
-    auto confirmed = [this, &context, pending = std::move(pending)](Result<void> result) mutable {
-      if (!pending.is_wanted()) return;
-      if (!result) return pending.end(fail(std::move(result.error())));
-      read_only(context, *this, std::move(pending));
-    };
-    // A revision that this member does not have yet may exist.
-    const auto is_serializable = [](const Read& read) { return read.get.serializable && !read.get.revision; };
-    const bool serializable = !reads.empty() && std::all_of(reads.begin(), reads.end(), is_serializable);
-    if (serializable) return confirmed({});
-    return context.node.linearizable_read(within, std::move(confirmed));
-  }
-  propose<Transacted>(context, transaction, options, within, std::move(pending),
-                      [this, &context](Pending wanted, const Transacted& outcome) {
-                        complete(context, *this, outcome, true, std::move(wanted));
-                      });
+  if (is_read_only) return read_only(loop, node, *this, std::move(pending));
+  Proposal proposal{.operation = transaction,
+                    .reads = pending.user() ? shown_keys(*this) : std::vector<Right>()};
+  proposer.propose<Transacted>(std::move(proposal), within, std::move(pending),
+                               [this, &loop, &node](Pending wanted, const Transacted& outcome) {
+                                 complete(loop, node, *this, outcome, true, std::move(wanted));
+                               });
 }
 
 }  // namespace holdfast::rpc

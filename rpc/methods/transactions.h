@@ -3,10 +3,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
-#include "base/time.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/keys.h"
 #include "state/operations/transaction.h"
 
@@ -43,8 +40,17 @@ struct Transact {
   state::Transaction transaction;
   std::vector<Read> reads;  ///< one for each step that is no transaction
 
+  using Declaration =
+      Declare<"transact", TransactionAnswer, level::kFirst, Limits::kRequestSize, Filter::kNone>;
+  Route route() const;
+  void add_uses(Uses& uses) const;
+  std::uint16_t level_of_fields() const;
+  std::size_t content_bytes() const { return state::content_bytes(transaction); }
+  Result<void> check_operations(std::size_t limit) const {
+    return state::check_operations(transaction, limit);
+  }
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(Loop& loop, node::Node& node, Proposer& proposer, Duration within, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

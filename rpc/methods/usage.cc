@@ -10,7 +10,6 @@
 #include "registry/instance_memory.h"
 #include "rpc/methods/page.h"
 #include "rpc/pending.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -19,11 +18,10 @@ namespace {
 /// Scans the keys, instances, locks and leases, one slice in each turn of the connection. The call owns it.
 class UsageScan : public std::enable_shared_from_this<UsageScan> {
  public:
-  UsageScan(const node::Node& node, node::FairTaskQueue& answers, const ShowUsage& request,
-            const CallOptions& options, Pending pending)
+  UsageScan(const node::Node& node, node::FairTaskQueue& answers, const ShowUsage& request, Pending pending)
       : node_(node),
         answers_(answers),
-        connection_(options.connection()),
+        connection_(pending.options().connection()),
         prefix_(request.prefix),
         limit_(request.limit == 0 ? ShowUsage::kDefaultLimit : request.limit),
         pending_(std::move(pending)) {}
@@ -142,10 +140,8 @@ Result<void> ShowUsage::validate() const {
                        state::check_count("the requested list", limit, "entries", kMaxLimit));
 }
 
-void ShowUsage::start(ServiceContext& context, const CallOptions& options, Duration /*within*/,
-                      Pending pending) const {
-  if (Result<void> valid = validate(); !valid) return pending.end(fail(std::move(valid).error()));
-  std::make_shared<UsageScan>(context.node, context.answers, *this, options, std::move(pending))->start();
+void ShowUsage::start(const node::Node& node, node::FairTaskQueue& answers, Pending pending) const {
+  std::make_shared<UsageScan>(node, answers, *this, std::move(pending))->start();
 }
 
 }  // namespace holdfast::rpc

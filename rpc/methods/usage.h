@@ -3,15 +3,10 @@
 #include <cstdint>
 #include <string>
 
-#include "base/result.h"
-#include "base/time.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/reads/largest_prefixes.h"
 
 namespace holdfast::rpc {
-
-struct ServiceContext;
-class Pending;
 
 struct Usage {
   UsageList keys;
@@ -29,8 +24,11 @@ struct ShowUsage {
   std::string prefix = {};
   std::uint32_t limit = 0;  ///< the length of each list; zero: the default
 
+  using Declaration = Declare<"show_usage", Usage, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }  // it reveals names of every kind
   Result<void> validate() const;
-  void start(ServiceContext& context, const CallOptions& options, Duration within, Pending pending) const;
+  void start(const node::Node& node, node::FairTaskQueue& answers, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

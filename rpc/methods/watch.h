@@ -4,25 +4,51 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
-#include "base/ids.h"
 #include "base/limits.h"
-#include "base/time.h"
 #include "node/lifetime.h"
 #include "node/watch/watch_hub.h"
-#include "rpc/call_options.h"
+#include "rpc/method.h"
 #include "rpc/methods/cluster.h"
 #include "state/access.h"
 
 namespace holdfast::rpc {
 
-struct ServiceContext;
+class AuditLog;
 class OpenRead;
-class Pending;
 
 /// The size at which a batch of a watch ends. A batch of keys always contains complete revisions.
 constexpr std::size_t kWatchBatchBytes = 128 * limits::kKiB;
+
+/// Counts the watches of each connection, and refers to the components that every watch uses.
+/// Thread: the loop's.
+class OpenWatches {
+ public:
+  OpenWatches(node::Node& node, Gate& gate, node::FairTaskQueue& answers, AuditLog* const& audit)
+      : node_(node), gate_(gate), answers_(answers), audit_(audit) {}
+
+  /// Counts a watch toward its connection's limit while the result exists. Errors: kLimitExceeded.
+  Result<std::shared_ptr<void>> count(node::FairTaskQueue::Owner connection);
+  /// Shared by the key watches of a connection. Requires: the connection has a counted watch.
+  node::WatchPlace place_of(node::FairTaskQueue::Owner connection);
+  std::size_t connections() const { return connections_.size(); }
+
+ private:
+  friend class Watch;
+
+  struct Connection {
+    std::size_t count = 0;
+    node::WatchPlace place = 0;  // zero: not assigned yet
+  };
+
+  node::Node& node_;
+  Gate& gate_;
+  node::FairTaskQueue& answers_;
+  AuditLog* const& audit_;
+  std::unordered_map<node::FairTaskQueue::Owner, Connection> connections_;
+};
 
 /// A client's watch, whatever its protocol: it is the turn of its connection before the client is told.
 /// Destroying it closes it. Thread: the loop's.
@@ -34,15 +60,16 @@ class Watch final : private node::WatchSink {
   class Listener {
    public:
     /// There is something to take; not told again until it was taken. May destroy the watch. Runs as a task
-    /// of the fair queue, and reports what it sends with ServiceContext::charge_bytes().
+    /// of the fair queue, and reports what it sends with ProtocolContext::charge_bytes().
     virtual void ready() = 0;
 
    protected:
     ~Listener() = default;
   };
 
-  Watch(ServiceContext& context, const CallOptions& options, bool is_counted, UserId user,
-        std::vector<state::Use> uses);
+  /// `counted`: the result of OpenWatches::count(), if the watch counts toward the limit.
+  Watch(const OpenWatches& watches, const Pending& call, std::shared_ptr<void> counted,
+        std::vector<Use> uses);
   ~Watch() override;
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
@@ -69,9 +96,9 @@ class Watch final : private node::WatchSink {
   std::optional<Error> lost_right();
   void audit_denial(const Error& denial);
 
-  ServiceContext& context_;
+  const OpenWatches& watches_;
   const node::FairTaskQueue::Owner connection_;
-  const bool is_counted_;
+  const std::shared_ptr<void> counted_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
   const Protocol protocol_;
   UserId user_;
@@ -85,10 +112,6 @@ class Watch final : private node::WatchSink {
   node::Lifetime lifetime_;
 };
 
-/// Counts a watch of another kind, such as a watch of locks, toward its connection's limit while the result
-/// exists. Errors: kLimitExceeded.
-Result<std::shared_ptr<void>> count_watch(ServiceContext& context, const CallOptions& call);
-
 struct OpenedWatch {
   std::shared_ptr<Watch> watch;  ///< owner: who asked for it
   Position before;               ///< of keys: what came up to here is not told
@@ -101,7 +124,11 @@ struct WatchKeys {
   Position seen = {};      ///< where the client stood, if it goes on; compared with the history here
   bool is_counted = true;  ///< as one of its connection's; not if a call waits by it, and is counted itself
 
-  void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
+  using Declaration = Declare<"watch_keys", OpenedWatch, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember, /*serializable=*/true); }
+  void add_uses(Uses& uses) const { uses.keys(How::kRead, options.range); }
+  void start(node::Node& node, const Identity& identity, OpenWatches& watches, Duration within,
+             Pending pending) const;
 };
 
 /// The same for the instances of a service.
@@ -111,14 +138,22 @@ struct WatchService {
   bool is_linearizable = false;  ///< this member brings itself up to date first
   bool routable = false;         ///< only the instances that receive traffic
 
-  void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
+  using Declaration = Declare<"watch_service", OpenedWatch, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kThisMember, !is_linearizable); }
+  void add_uses(Uses& uses) const { uses.names(How::kRead, What::kServices, service); }
+  Result<void> validate() const;
+  void start(node::Node& node, const Identity& identity, OpenWatches& watches, Pending pending) const;
 };
 
 /// The same for the claims of a group.
 struct WatchClaims {
   lock::ClaimGroup group = 0;
 
-  void start(ServiceContext& context, const CallOptions& call, Duration within, Pending pending) const;
+  using Declaration = Declare<"watch_claims", OpenedWatch, level::kFirst, Limits::kValidated, Filter::kNone>;
+  Route route() const { return Route::to(AnsweredBy::kThisMember); }
+  void add_uses(Uses& uses) const { uses.login(); }  // Watch::take_claims() filters the claims
+  Result<void> validate() const;
+  void start(node::Node& node, const Identity& identity, OpenWatches& watches, Pending pending) const;
 };
 
 }  // namespace holdfast::rpc

@@ -44,16 +44,16 @@ const char* check_status_name(catalog::Health status) {
 
 }  // namespace
 
-ProbeScheduler::ProbeScheduler(ServiceContext& context, std::unique_ptr<ProbeExecutor> executor,
-                               LogSink& logging, Settings settings)
-    : loop_(context.loop),
-      context_(context),
+ProbeScheduler::ProbeScheduler(const Ports& ports, std::unique_ptr<ProbeExecutor> executor, LogSink& logging,
+                               Settings settings)
+    : loop_(ports.loop),
+      ports_(ports),
       logging_(logging),
       settings_(std::move(settings)),
       random_(settings_.seed),
-      calls_(context),
+      calls_(ports.calls),
       executor_(std::move(executor)) {
-  context_.prober = [this](catalog::Shared<catalog::Check> check, Callback<void(ProbeOutcome)> done) {
+  ports_.prober = [this](catalog::Shared<catalog::Check> check, Callback<void(ProbeOutcome)> done) {
     // On any other member, a check of a member's own host would reach the wrong host.
     if (check->probe.is_local) return;
     executor_->run(std::move(check), member_endpoints(), [done = std::move(done)](auto outcome) mutable {
@@ -63,15 +63,15 @@ ProbeScheduler::ProbeScheduler(ServiceContext& context, std::unique_ptr<ProbeExe
 }
 
 ProbeScheduler::~ProbeScheduler() {
-  context_.prober = {};
-  if (subscription_) context_.node.changes().unsubscribe(*subscription_);
+  ports_.prober = {};
+  if (subscription_) ports_.node.changes().unsubscribe(*subscription_);
 }
 
 void ProbeScheduler::refresh() {
-  const catalog::CatalogTable& table = context_.node.machine().catalog();
+  const catalog::CatalogTable& table = ports_.node.machine().catalog();
   const bool has_checks = !table.rows().checks.all().empty();
   // Without checks there are no refreshes, so leadership could change unnoticed.
-  const bool is_leading = has_checks && context_.node.is_serving_leader();
+  const bool is_leading = has_checks && ports_.node.is_serving_leader();
   if (std::exchange(is_leading_, is_leading) != is_leading) {
     scanned_changes_.reset();
     last_reached_.clear();
@@ -90,7 +90,7 @@ void ProbeScheduler::refresh() {
   if (subscription_) return;
   const std::string topic = catalog::topic_key(catalog::Topic::kChecks);
   subscription_ =
-      context_.node.changes().subscribe({node::Subject::Kind::kCatalog, nullptr, topic}, Revision(), [this] {
+      ports_.node.changes().subscribe({node::Subject::Kind::kCatalog, nullptr, topic}, Revision(), [this] {
         subscription_.reset();
         refresh_at(next_scan_);
       });
@@ -101,21 +101,21 @@ void ProbeScheduler::refresh_at(Instant when) {
 }
 
 void ProbeScheduler::track_absences() {
-  const raft::Membership& membership = context_.node.membership();
+  const raft::Membership& membership = ports_.node.membership();
   for (const auto* part : {&membership.voters, &membership.outgoing_voters, &membership.learners}) {
     for (const raft::Member& member : *part) {
-      if (context_.node.reaches(member.id)) last_reached_[member.name] = loop_.now();
+      if (ports_.node.reaches(member.id)) last_reached_[member.name] = loop_.now();
     }
   }
 }
 
 /// The leader also keeps tasks for the checks of the other members' hosts, but only to notice an absence.
 bool ProbeScheduler::is_responsible(const catalog::Key& key, const catalog::Check& check) const {
-  return check.is_probe() && (is_leading_ || (check.probe.is_local && key.first == context_.identity.name));
+  return check.is_probe() && (is_leading_ || (check.probe.is_local && key.first == ports_.identity.name));
 }
 
 void ProbeScheduler::scan() {
-  const auto& checks = context_.node.machine().catalog().rows().checks.all();
+  const auto& checks = ports_.node.machine().catalog().rows().checks.all();
   const Instant now = loop_.now();
   Duration delay{0};
   auto task = tasks_.begin();
@@ -145,7 +145,7 @@ ProbeScheduler::Tasks::iterator ProbeScheduler::remove(Tasks::iterator task) {
 }
 
 catalog::Shared<catalog::Check> ProbeScheduler::stored_check(const Task& task) const {
-  auto stored = context_.node.machine().catalog().check(task.key);
+  auto stored = ports_.node.machine().catalog().check(task.key);
   return stored && is_same_definition(*stored, *task.check) ? stored : nullptr;
 }
 
@@ -184,7 +184,7 @@ void ProbeScheduler::run(Task& task) {
   const Instant now = loop_.now();
   const catalog::Check& check = *task.check;
   const std::string& node = task.key.first;
-  if (check.probe.is_local && node != context_.identity.name) {
+  if (check.probe.is_local && node != ports_.identity.name) {
     const auto reached = last_reached_.find(node);
     const Instant limit = (reached == last_reached_.end() ? leading_since_ : reached->second) + kMaxAbsence;
     if (now < limit) return schedule(task, limit);
@@ -206,11 +206,11 @@ const MemberEndpoints& ProbeScheduler::member_endpoints() {
   const auto add = [&endpoints](const std::string& text) {
     if (auto endpoint = parse_endpoint(text)) endpoints.push_back(*std::move(endpoint));
   };
-  const raft::Membership& membership = context_.node.membership();
+  const raft::Membership& membership = ports_.node.membership();
   for (const auto* part : {&membership.voters, &membership.outgoing_voters, &membership.learners}) {
     for (const raft::Member& member : *part) add(member.peer_address);
   }
-  for (const auto& [id, member] : context_.node.machine().members()) add(member.client_endpoint);
+  for (const auto& [id, member] : ports_.node.machine().members()) add(member.client_endpoint);
   member_endpoints_ = std::make_shared<const std::vector<Endpoint>>(std::move(endpoints));
   member_endpoints_expire_ = loop_.now() + kMemberEndpointsLifetime;
   return member_endpoints_;
@@ -220,8 +220,8 @@ const MemberEndpoints& ProbeScheduler::member_endpoints() {
 /// only some of the members reach the target.
 void ProbeScheduler::ask_other_member(Task& task, ProbeOutcome own, std::size_t attempts) {
   std::vector<OtherMembers::Target> others;
-  for (const auto& [id, member] : context_.node.machine().members()) {
-    if (id != context_.identity.member && context_.node.reaches(id))
+  for (const auto& [id, member] : ports_.node.machine().members()) {
+    if (id != ports_.identity.member && ports_.node.reaches(id))
       others.push_back({id, member.name, member.client_endpoint});
   }
   if (attempts >= others.size()) return conclude(task, std::move(own));
@@ -229,7 +229,7 @@ void ProbeScheduler::ask_other_member(Task& task, ProbeOutcome own, std::size_t 
   CallOptions options;
   options.timeout = probe_timeout(task.check->probe) + kProbeLookupWait + kSecondOpinionMargin;
   options.reach = Reach::kThisMember;
-  task.second_opinion = context_.others.call(
+  task.second_opinion = ports_.others.call(
       others[task.witness % others.size()], RunProbe{task.key}, options, options.timeout,
       [this, &task, own = std::move(own), attempts](ForwardResult reply) mutable {
         auto* const other = reply.answer ? std::get_if<ProbeOutcome>(&*reply.answer) : nullptr;

@@ -13,10 +13,10 @@
 #include "node/lifetime.h"
 #include "rpc/call_sequence.h"
 #include "rpc/loop.h"
+#include "rpc/member_info.h"
 #include "rpc/other_members.h"
 #include "rpc/probes/check_results.h"
 #include "rpc/probes/probe_executor.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
@@ -34,8 +34,17 @@ class ProbeScheduler {
     std::uint64_t seed = 0;
   };
 
-  /// Sets `context.prober` for its lifetime. The context and the log must outlive the scheduler.
-  ProbeScheduler(ServiceContext& context, std::unique_ptr<ProbeExecutor> executor, LogSink& logging,
+  /// All of these must outlive the scheduler.
+  struct Ports {
+    Loop& loop;
+    node::Node& node;
+    const Identity& identity;
+    OtherMembers& others;
+    CallLayer calls;
+    Prober& prober;  ///< set for the scheduler's lifetime
+  };
+
+  ProbeScheduler(const Ports& ports, std::unique_ptr<ProbeExecutor> executor, LogSink& logging,
                  Settings settings);
   ~ProbeScheduler();
   ProbeScheduler(const ProbeScheduler&) = delete;
@@ -91,7 +100,7 @@ class ProbeScheduler {
   bool is_warning_due();
 
   Loop& loop_;
-  ServiceContext& context_;
+  const Ports ports_;
   LogSink& logging_;
   const Settings settings_;
   Random random_;

@@ -9,9 +9,9 @@
 
 namespace holdfast::rpc {
 
-WholeRange::WholeRange(ServiceContext& context, GetRange wanted, const CallOptions& options,
+WholeRange::WholeRange(const CallLayer& layer, GetRange wanted, const CallOptions& options,
                        Callback<void(Result<RangePage>)> done)
-    : wanted_(std::move(wanted)), options_(options), done_(std::move(done)), calls_(context) {}
+    : wanted_(std::move(wanted)), options_(options), done_(std::move(done)), calls_(layer) {}
 
 void WholeRange::start() {
   whole_ = {};
@@ -71,10 +71,10 @@ bool WholeTransaction::may_lack(const TransactionAnswer& answer) {
   });
 }
 
-WholeTransaction::WholeTransaction(ServiceContext& context, const Transact& request, TransactionAnswer answer,
+WholeTransaction::WholeTransaction(const CallLayer& layer, const Transact& request, TransactionAnswer answer,
                                    const CallOptions& options, std::size_t max_keys,
                                    Callback<void(Result<TransactionAnswer>)> done)
-    : context_(context),
+    : layer_(layer),
       request_(request),
       options_(options),
       keys_left_(max_keys),
@@ -125,7 +125,7 @@ void WholeTransaction::read_both(const StepRead& step) {
 void WholeTransaction::read_at(GetRange wanted, Revision at, Callback<void(RangePage)> done) {
   wanted.revision = at;
   wanted.uncounted = true;
-  auto reading = std::make_unique<WholeRange>(context_, std::move(wanted), options_,
+  auto reading = std::make_unique<WholeRange>(layer_, std::move(wanted), options_,
                                               [this, done = std::move(done)](Result<RangePage> page) mutable {
                                                 if (!page) return fail_with(std::move(page.error()));
                                                 done(*std::move(page));

@@ -20,7 +20,7 @@ class WholeRange {
   /// `wanted`: in order of key, and nothing skipped. `options`: of each page. `done` runs once, with one page
   /// that has everything; it may destroy this only later.
   /// Errors: those of GetRange.
-  WholeRange(ServiceContext& context, GetRange wanted, const CallOptions& options,
+  WholeRange(const CallLayer& layer, GetRange wanted, const CallOptions& options,
              Callback<void(Result<RangePage>)> done);
 
   void start();
@@ -49,7 +49,7 @@ class WholeTransaction {
   /// Errors: kUnknown, or, if a get at a revision of its own is what failed, and nothing can have changed,
   /// those of GetRange. kLimitExceeded if the steps read more than `max_keys` in total; the transaction has
   /// taken effect in that case too.
-  WholeTransaction(ServiceContext& context, const Transact& request, TransactionAnswer answer,
+  WholeTransaction(const CallLayer& layer, const Transact& request, TransactionAnswer answer,
                    const CallOptions& options, std::size_t max_keys,
                    Callback<void(Result<TransactionAnswer>)> done);
 
@@ -63,7 +63,7 @@ class WholeTransaction {
   void take(RangePage page);
   void fail_with(Error error);
 
-  ServiceContext& context_;
+  const CallLayer layer_;
   const Transact& request_;
   const CallOptions options_;
   std::size_t keys_left_;

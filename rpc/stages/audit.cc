@@ -2,7 +2,6 @@
 
 #include <string_view>
 #include <utility>
-#include <variant>
 
 #include "rpc/auth/audit_log.h"
 
@@ -21,7 +20,7 @@ void AuditStage::note_user(const Gate& gate, UserId user, const CallOptions& opt
 
 bool AuditStage::lacks_user(const CallOptions& options, const Request& request) const {
   return user_name_ == "" && !options.caller->token_hash.empty() &&
-         !std::holds_alternative<KeepAlive>(request) && password_user(request) == nullptr;
+         credentials_of(request) != Credentials::kExpiredToken && password_user(request) == nullptr;
 }
 
 void AuditStage::close(AuditLog& log, const Gate& gate, WallTime now, UserId user, const CallOptions& options,

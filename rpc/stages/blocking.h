@@ -17,7 +17,8 @@
 ///      ^  `--otherwise--> parked (ParkedCalls) --a change, the time limit, no leader--.
 ///      `------------------------------------------------------------------------------'
 ///
-/// A read supports blocking if it has a subject_of() overload and its response has a `changed` field.
+/// A read supports blocking if it declares waits_for() and its response has a `changed` field. The
+/// field is estimated from the subject, unless the read declares kSetsChanged.
 namespace holdfast::rpc {
 
 class WarnList;
@@ -27,7 +28,7 @@ Result<void> check_can_wait(const Request& request);
 
 /// A member that is behind can forward a read, but only a change that the member applies would end a wait.
 /// Errors: kUnavailable on such a member, unless the read accepts a stale result.
-Result<void> check_can_wait_here(const node::Node& node, const Request& request);
+Result<void> check_can_wait_here(const node::Node& node, const Route& route);
 
 /// Sets the `changed` field of the response, if the response has one.
 void set_changed_revision(node::Node& node, const Request& request, Answer& answer);
@@ -45,12 +46,6 @@ AfterRead after_read(node::Node& node, const Request& request, const Answer& ans
 /// Keeps the ticket, and lists the call as an open read in warn mode. Owner of the result: the call.
 std::shared_ptr<void> hold_parked_read(ParkedCalls::Ticket ticket, WarnList& warn_list, UserId user,
                                        const CallOptions& options, const Request& request);
-
-/// The parts of a subject that its request does not contain.
-struct SubjectStorage {
-  config::KeyRange range;
-  std::string name;
-};
 
 /// The state on which a read depends. Refers to the request.
 class ReadSubject {

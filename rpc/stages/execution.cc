@@ -1,89 +1,104 @@
 #include "rpc/stages/execution.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
-#include "rpc/propose.h"
-#include "rpc/request_traits.h"
 #include "rpc/service_context.h"
 
 namespace holdfast::rpc {
 
 namespace {
 
-/// Passes read() the parameters that it declares.
-template <ReadMethod Method>
-auto invoke_read(ServiceContext& context, const Method& method, [[maybe_unused]] UserId user) {
-  if constexpr (requires { method.read(context.node); }) {
-    return method.read(context.node);
-  } else if constexpr (requires { method.read(context.node, context.gate, user); }) {
-    return method.read(context.node, context.gate, user);
-  } else if constexpr (requires { method.read(context); }) {
-    return method.read(context);
-  } else {
-    return method.read(context, user);
+/// Everything that a handler can have as a parameter, by type.
+struct HandlerArguments {
+  template <typename T>
+  using Type = std::type_identity<T>;
+
+  Loop& get(Type<Loop>) { return context.loop; }
+  node::Node& get(Type<node::Node>) { return context.node; }
+  const Identity& get(Type<Identity>) { return context.identity; }
+  const MemberInfo& get(Type<MemberInfo>) { return context.member; }
+  Gate& get(Type<Gate>) { return context.gate; }
+  OtherMembers& get(Type<OtherMembers>) { return context.others; }
+  node::FairTaskQueue& get(Type<node::FairTaskQueue>) { return context.answers; }
+  Proposer& get(Type<Proposer>) { return context.proposer; }
+  ParkedCalls& get(Type<ParkedCalls>) { return context.parked; }
+  OpenWatches& get(Type<OpenWatches>) { return context.watches; }
+  ViewCache& get(Type<ViewCache>) { return context.views; }
+  const Prober& get(Type<Prober>) { return context.prober; }
+  // Only for read().
+  UserId get(Type<UserId>) { return pending.user(); }
+  const CallOptions& get(Type<CallOptions>) { return pending.options(); }
+  // Only for start().
+  Duration get(Type<Duration>) { return timeout; }
+  Pending&& get(Type<Pending>) { return std::move(pending); }
+
+  template <typename Method, typename Result, typename Owner, typename... Parameters>
+  Result call(const Method& method, Result (Owner::*handler)(Parameters...) const) {
+    static_assert(
+        !(std::is_same_v<Parameters, Pending> || ...) ||
+            !((std::is_same_v<Parameters, UserId> || std::is_same_v<Parameters, const CallOptions&>) || ...),
+        "start() gets the user and the options from Pending");
+    return (method.*handler)(get(Type<std::remove_cvref_t<Parameters>>())...);
   }
-}
+
+  ServiceContext& context;
+  Duration timeout;
+  Pending& pending;
+};
 
 template <ReadMethod Method>
-Result<Answer> read_response(ServiceContext& context, const Request& request, UserId user) {
-  auto response = invoke_read(context, std::get<Method>(request), user);
+Result<Answer> read_response(HandlerArguments arguments, const Request& request) {
+  auto response = arguments.call(std::get<Method>(request), &Method::read);
   if (!response) return fail(std::move(response.error()));
-  return Answer(std::move(*response));
+  return Answer(std::in_place_type<ResponseOf<Method>>, std::move(*response));
 }
 
-using ReadFunction = Result<Answer> (*)(ServiceContext&, const Request&, UserId);
+using ReadFunction = Result<Answer> (*)(HandlerArguments, const Request&);
 
 /// Not a template, so that its callbacks are compiled once for all reads.
-void execute_read(ServiceContext& context, const Request& request, ReadFunction read, std::size_t cost,
-                  Duration timeout, Pending pending) {
-  auto ready = [&context, &request, read, cost,
-                pending = std::move(pending)](Result<void> confirmed) mutable {
-    if (!confirmed) return pending.end(fail(std::move(confirmed.error())));
-    pending.schedule_response(
-        cost, [&context, &request, read, user = pending.user()] { return read(context, request, user); });
-  };
-  if (is_serializable(request)) return ready({});
-  context.node.linearizable_read(timeout, std::move(ready));
+void schedule_read(ServiceContext& context, const Request& request, ReadFunction read, std::size_t cost,
+                   Pending& pending) {
+  pending.schedule_response(cost, [&context, &request, read](Pending& scheduled) {
+    return read({context, Duration(0), scheduled}, request);
+  });
 }
 
-template <typename Response>
-void execute_write(ServiceContext& context, state::Operation&& operation, const CallOptions& options,
-                   Duration timeout, Pending pending) {
-  propose<Response>(context, std::move(operation), options, timeout, std::move(pending),
-                    [](Pending applied, Response response) { applied.end(Answer(std::move(response))); });
-}
-
-template <typename Method>
-void dispatch_method(ServiceContext& context, const Method& method, const Request& request,
-                     const CallOptions& options, Duration timeout, Pending pending) {
-  using Response = typename RowOf<Method>::Answer;
-  if constexpr (ReadMethod<Method>) {
-    std::size_t cost = 1;
-    if constexpr (requires { method.cost(); }) cost = method.cost();
-    execute_read(context, request, &read_response<Method>, cost, timeout, std::move(pending));
-  } else if constexpr (requires { method.start(context.node, options, timeout, std::declval<Pending>()); }) {
-    method.start(context.node, options, timeout, std::move(pending));
-  } else if constexpr (MultiStepMethod<Method>) {
-    method.start(context, options, timeout, std::move(pending));
-  } else if constexpr (requires { method.operation(context.node); }) {
-    execute_write<Response>(context, method.operation(context.node), options, timeout, std::move(pending));
-  } else {
-    // The call keeps its own copy for a retry and for the audit log.
-    execute_write<Response>(context, state::Operation(method), options, timeout, std::move(pending));
-  }
+void run_handler(ServiceContext& context, const Request& request, Duration timeout, Pending& pending) {
+  HandlerArguments arguments{context, timeout, pending};
+  visit_method(request, [&]<typename Method>(const Method& method) {
+    if constexpr (ReadMethod<Method>) {
+      std::size_t cost = 1;
+      if constexpr (requires { method.cost(); }) cost = method.cost();
+      schedule_read(context, request, &read_response<Method>, cost, pending);
+    } else if constexpr (WriteMethod<Method>) {
+      // The call keeps its request for a retry and for the audit log.
+      context.proposer.write<typename Method::Declaration::Response>(
+          {arguments.call(method, &Method::operation)}, timeout, std::move(pending));
+    } else {
+      arguments.call(method, &Method::start);
+    }
+  });
 }
 
 }  // namespace
 
-void execute_method(ServiceContext& context, const Request& request, const CallOptions& options,
-                    Duration timeout, Pending pending) {
-  std::visit(
-      [&](const auto& method) {
-        dispatch_method(context, method, request, options, timeout, std::move(pending));
-      },
-      request);
+void execute_method(ServiceContext& context, const Request& request, Duration timeout, Pending&& pending) {
+  if (Methods::kLimits[request.index()] == Limits::kValidated) {
+    if (auto valid = validate(request); !valid) return pending.end(fail(std::move(valid.error())));
+  }
+  if (pending.route().consistency != Consistency::kLinearizable)
+    return run_handler(context, request, timeout, pending);
+  auto confirmed = [&context, &request, deadline = context.loop.recent() + timeout,
+                    pending = std::move(pending)](Result<void> result) mutable {
+    if (!pending.is_wanted()) return;
+    if (!result) return pending.end(fail(std::move(result.error())));
+    run_handler(context, request, std::max<Duration>(deadline - context.loop.recent(), Duration(0)), pending);
+  };
+  context.node.linearizable_read(timeout, std::move(confirmed));
 }
 
 }  // namespace holdfast::rpc

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/seeded_bug.h"
 #include "node/leader/user_setup.h"
-#include "rpc/request_traits.h"
 #include "state/feature_level.h"
 
 namespace holdfast::rpc {
@@ -15,18 +13,19 @@ namespace holdfast::rpc {
 namespace {
 
 /// True for the final outcome of a read, and for a cancelled claim, which may have lost its permission.
-bool needs_second_authorization(const Request& request, const Result<Answer>& answer) {
-  if (answer) return is_read(request);
+bool needs_second_authorization(const Route& route, const Result<Answer>& answer) {
+  if (answer) return route.is_read();
   const Errc code = answer.error().code;
-  return !is_safe_to_retry(code) && (is_read(request) || code == Errc::kCancelled);
+  return !is_safe_to_retry(code) && (route.is_read() || code == Errc::kCancelled);
 }
 
 }  // namespace
 
-void IdentityStage::start(Gate& gate, const CallOptions& options, const Request& request) {
+void IdentityStage::start(Gate& gate, const CallOptions& options, const Request& request,
+                          const Route& route) {
   if (!options.caller || options.caller->token_hash.empty()) return;
   user_ = gate.identify(options, request);
-  if (options.reach == Reach::kCluster && (options.wait || waits_in_lock_queue(request)))
+  if (options.reach == Reach::kCluster && (options.wait || route.has(Route::kWaitsForLock)))
     login_ = gate.hold(*options.caller);
 }
 
@@ -46,13 +45,13 @@ Error IdentityStage::recheck_denial(Gate& gate, const CallOptions& options, cons
 }
 
 void IdentityStage::authorize_response(Gate& gate, const node::Node& node, const CallOptions& options,
-                                       const Request& request, Result<Answer>& answer) {
+                                       const Request& request, const Route& route, Result<Answer>& answer) {
   if (!options.caller || gate.table().revision() == 0) return;
-  if (needs_second_authorization(request, answer) &&
+  if (needs_second_authorization(route, answer) &&
       !(HOLDFAST_SEEDED_BUG(follower_reads_by_a_stale_role) && !node.is_leader())) {
     // An entry that was applied while the request waited may have revoked the token.
     const UserId read_as = user_;
-    const bool is_same_user = waits_in_lock_queue(request) || gate.identify(options, request) == read_as;
+    const bool is_same_user = route.has(Route::kWaitsForLock) || gate.identify(options, request) == read_as;
     auto allowed = is_same_user ? authorize(gate, options, request) : reauthorize(gate, options, request);
     if (!allowed) answer = fail(std::move(allowed.error()));
     if (answer && user_ != read_as) answer = fail(Errc::kUnavailable, "the caller's user changed; try again");
@@ -64,13 +63,12 @@ void IdentityStage::before_retry(bool may_be_queued) {
   if (!may_be_queued || authorized_at_ == 0) forget_user();
 }
 
-std::optional<state::Author> IdentityStage::author(const state::Machine& machine, const CallOptions& options,
-                                                   const Request& request) const {
+std::optional<state::Author> IdentityStage::author(const state::Machine& machine,
+                                                   const CallOptions& options) const {
   if (!options.caller || machine.feature_level() < state::level::kUsers) return std::nullopt;
   state::Author result{user_};
   if (!user_) return result;
   if (const auth::User* const known = machine.auth().find(user_)) result.name = known->name;
-  if (const auto* const transact = std::get_if<Transact>(&request)) result.reads = reads_of(*transact);
   return result;
 }
 
@@ -106,15 +104,13 @@ Result<void> check_users_are_ready(const node::Node& node, const CallOptions& op
   const std::vector<node::Condition> conditions = node.conditions();
   const auto waiting = std::ranges::find(conditions, node::kAwaitsUsers, &node::Condition::name);
   if (waiting == conditions.end()) return {};
-  const bool has_password =
-      std::holds_alternative<LogIn>(request) || std::holds_alternative<ChangePassword>(request);
-  if (!has_password && uses_of(request).empty()) return {};
+  if (password_user(request) == nullptr && uses_of(request).empty()) return {};
   return fail(Errc::kUnavailable, "this member " + waiting->reason);
 }
 
-bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Request& request) {
+bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Route& route) {
   const bool lacks_login = caller.token_index > machine.applied();
-  return lacks_login || answered_by(request) != AnsweredBy::kThisMember;
+  return lacks_login || route.answered_by != AnsweredBy::kThisMember;
 }
 
 }  // namespace holdfast::rpc

@@ -18,7 +18,7 @@ namespace holdfast::rpc {
 class IdentityStage {
  public:
   /// Renews the caller's login. A call that can wait for long keeps the login alive until it ends.
-  void start(Gate& gate, const CallOptions& options, const Request& request);
+  void start(Gate& gate, const CallOptions& options, const Request& request, const Route& route);
   /// Errors: those of Gate::check().
   Result<void> authorize(Gate& gate, const CallOptions& options, const Request& request);
   /// Repeats a failed authorization after this member has caught up.
@@ -26,7 +26,7 @@ class IdentityStage {
   Error recheck_denial(Gate& gate, const CallOptions& options, const Request& request);
   /// Removes the items that the user may not see, or replaces the response with an error.
   void authorize_response(Gate& gate, const node::Node& node, const CallOptions& options,
-                          const Request& request, Result<Answer>& answer);
+                          const Request& request, const Route& route, Result<Answer>& answer);
   /// Discards the cached results, which come from an older state. The exception is an authorized claim that
   /// `may_be_queued` for a lock, because such a claim outlasts its token.
   void before_retry(bool may_be_queued);
@@ -34,8 +34,7 @@ class IdentityStage {
   /// Zero if the caller is not authenticated, or has not been identified yet.
   UserId user() const { return user_; }
   /// The author of the call's command. None if the command needs no authorization when it is applied.
-  std::optional<state::Author> author(const state::Machine& machine, const CallOptions& options,
-                                      const Request& request) const;
+  std::optional<state::Author> author(const state::Machine& machine, const CallOptions& options) const;
 
  private:
   void forget_user();
@@ -54,6 +53,6 @@ Result<void> check_users_are_ready(const node::Node& node, const CallOptions& op
                                    const Request& request);
 
 /// False if a denial stands even when this member cannot reach a quorum to confirm that it is up to date.
-bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Request& request);
+bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Route& route);
 
 }  // namespace holdfast::rpc

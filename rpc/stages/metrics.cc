@@ -1,11 +1,9 @@
 #include "rpc/stages/metrics.h"
 
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "raft/quorum.h"
-#include "rpc/request_traits.h"
 
 namespace holdfast::rpc {
 
@@ -14,12 +12,11 @@ void MetricsStage::mark_executing(Instant now) {
   forwarded_to_ = MemberId();
 }
 
-void MetricsStage::mark_forwarded(Instant now, MemberId leader, const Request& request) {
+void MetricsStage::mark_forwarded(Instant now, MemberId leader, const Route& route) {
   times_.sent_at(now);
   forwarded_to_ = leader;
   // The leader does not report whether the request had to wait.
-  const auto* const inspect = std::get_if<InspectLocks>(&request);
-  if (waits_in_lock_queue(request) || (inspect != nullptr && inspect->wait > milliseconds(0))) mark_waiting();
+  if (route.has(Route::kWaitsForLock) || route.has(Route::kWaitsForChange)) mark_waiting();
 }
 
 void MetricsStage::finish(Counters& counters, SlowCalls& slow_calls, const node::Node& node, Instant now,

@@ -16,7 +16,7 @@ class MetricsStage {
 
   // Each attempt starts with one of these two, which discard the times of the previous attempt.
   void mark_executing(Instant now);
-  void mark_forwarded(Instant now, MemberId leader, const Request& request);
+  void mark_forwarded(Instant now, MemberId leader, const Route& route);
 
   // The steps of a write.
   void mark_proposed(Instant now) { times_.proposed = now; }

@@ -5,7 +5,6 @@
 #include "base/callback.h"
 #include "rpc/call_options.h"
 #include "rpc/methods.h"
-#include "rpc/request_traits.h"
 #include "rpc/write_order.h"
 
 namespace holdfast::rpc {
@@ -13,9 +12,10 @@ namespace holdfast::rpc {
 /// A call's place in the WriteOrder of its connection. A call that is not an ordered write never waits.
 class OrderingStage {
  public:
-  OrderingStage(WriteOrder* order, const CallOptions& options, const Request& request)
-      : order_(order != nullptr && options.reach == Reach::kCluster && is_ordered_write(request) ? order
-                                                                                                 : nullptr) {}
+  OrderingStage(WriteOrder* order, const CallOptions& options, const Route& route)
+      : order_(order != nullptr && options.reach == Reach::kCluster && route.has(Route::kOrdered) ? order
+                                                                                                  : nullptr) {
+  }
 
   bool is_ordered() const { return order_ != nullptr; }
 

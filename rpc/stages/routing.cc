@@ -4,8 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "rpc/request_traits.h"
-#include "rpc/stages/request_level.h"
+#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -43,6 +42,20 @@ Error lost_response_error(IfLost rule, const std::string& reason) {
   return {Errc::kUnavailable, "the leader did not respond: " + reason};
 }
 
+/// An older leader would ignore the fields that it does not know, and report success.
+/// Errors: kNotEnabled, or kUnavailable for a read that this member can serve once it has caught up.
+Result<void> check_leader_level(const state::Machine& machine, MemberId leader, const Route& route,
+                                std::uint16_t required) {
+  if (required <= std::max(machine.feature_level(), machine.level_of(leader))) return {};
+  if (route.answered_by == AnsweredBy::kAnyMember) {
+    return fail(Errc::kUnavailable,
+                "this member is behind, and the leader's version does not support this read; try again");
+  }
+  // A write cannot wait until this member has applied the leader's announcement of its level.
+  if (!machine.members().contains(leader)) return {};
+  return state::check_level(required, machine.feature_level());
+}
+
 }  // namespace
 
 void RoutingStage::start(Instant deadline) {
@@ -51,9 +64,8 @@ void RoutingStage::start(Instant deadline) {
   tried_as_follower_ = is_sent_ = false;
 }
 
-Result<RoutingStage::Target> RoutingStage::choose(const node::Node& node, const CallOptions& options,
-                                                  const Request& request) {
-  const AnsweredBy by = answered_by(request);
+Result<RoutingStage::Target> RoutingStage::choose(const node::Node& node, const CallOptions& options) {
+  const AnsweredBy by = route_.answered_by;
   if (by == AnsweredBy::kThisMember) return Target::kThisMember;
   if (node.is_stopping()) return fail(stopping_error());
   if (options.term && options.term != node.term()) return fail(not_leader_error(node));
@@ -71,7 +83,7 @@ void RoutingStage::classify_local_error(const node::Node& node, Error& error) co
 Result<void> RoutingStage::check_leader(const node::Node& node, MemberId self, MemberId leader,
                                         const Request& request) {
   if (leader == self) return fail(not_leader_error(node));  // elected meanwhile, so the retry runs here
-  Result<void> supported = check_leader_level(node.machine(), leader, request);
+  Result<void> supported = check_leader_level(node.machine(), leader, route_, required_level(request));
   if (supported) return supported;
   tried_as_follower_ = false;  // a read is retried on this member
   if (may_have_acted_) return fail(unknown_outcome_error(supported.error()));
@@ -85,13 +97,13 @@ std::unique_ptr<OtherMembers::Waiting> RoutingStage::forward(OtherMembers& other
   options.timeout = std::max<Duration>(options.timeout, milliseconds(1));
   options.reach = Reach::kThisMember;
   const auto limit =
-      waits_in_lock_queue(request) ? std::nullopt : std::optional(options.timeout + kForwardingMargin);
+      route_.has(Route::kWaitsForLock) ? std::nullopt : std::optional(options.timeout + kForwardingMargin);
   mark_sent();
   return others.call({leader.id, leader.name, leader.client_endpoint}, request, options, limit,
                      std::move(done));
 }
 
-Result<Answer> RoutingStage::classify_forwarded(const Request& request, ForwardResult&& result) {
+Result<Answer> RoutingStage::classify_forwarded(ForwardResult&& result) {
   switch (result.fate) {
     case ForwardResult::Fate::kAnswered:
       break;
@@ -99,18 +111,18 @@ Result<Answer> RoutingStage::classify_forwarded(const Request& request, ForwardR
       is_sent_ = false;
       break;
     case ForwardResult::Fate::kLost:
-      may_have_acted_ |= if_lost(request) == IfLost::kRepeat;
-      return fail(lost_response_error(if_lost(request), result.answer.error().message));
+      may_have_acted_ |= route_.if_lost == IfLost::kRepeat;
+      return fail(lost_response_error(route_.if_lost, result.answer.error().message));
   }
   return std::move(result.answer);
 }
 
 Result<milliseconds> RoutingStage::plan_retry(const node::Node& node, Instant now, const CallOptions& options,
-                                              const Request& request, Error error) {
+                                              Error error) {
   // A claim stays in its lock's queue when the leader steps down or stops.
   const bool was_sent = std::exchange(is_sent_, false);
   const bool leader_left = error.code == Errc::kNotLeader || error.code == Errc::kStopping;
-  may_have_acted_ |= was_sent && leader_left && if_lost(request) == IfLost::kRepeat;
+  may_have_acted_ |= was_sent && leader_left && route_.if_lost == IfLost::kRepeat;
   if (options.reach != Reach::kCluster) return fail(std::move(error));
 
   const bool is_retryable = is_worth_retrying(error.code);

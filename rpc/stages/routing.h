@@ -28,11 +28,14 @@ class RoutingStage {
     kRemoteLeader,
   };
 
+  explicit RoutingStage(const Route& route) : route_(route) {}
+  const Route& route() const { return route_; }
+
   /// Starts a series of attempts. A blocking read starts a new series after each wait.
   void start(Instant deadline);
   Duration remaining(Instant now) const { return std::max<Duration>(deadline_ - now, Duration(0)); }
   /// Errors: the final error of the call.
-  Result<Target> choose(const node::Node& node, const CallOptions& options, const Request& request);
+  Result<Target> choose(const node::Node& node, const CallOptions& options);
 
   /// The attempt has been handed to a member that can execute it.
   void mark_sent() { is_sent_ = true; }
@@ -46,11 +49,11 @@ class RoutingStage {
                                                  CallOptions options, const Request& request,
                                                  Callback<void(ForwardResult)> done);
   /// Returns: the outcome of the forwarded attempt.
-  Result<Answer> classify_forwarded(const Request& request, ForwardResult&& result);
+  Result<Answer> classify_forwarded(ForwardResult&& result);
 
   /// Returns: the delay before the next attempt. Errors: the final error of the call.
   Result<milliseconds> plan_retry(const node::Node& node, Instant now, const CallOptions& options,
-                                  const Request& request, Error error);
+                                  Error error);
 
   /// True if an earlier attempt of an idempotent write may have taken effect.
   bool may_have_acted() const { return may_have_acted_; }
@@ -64,6 +67,7 @@ class RoutingStage {
  private:
   Error stopping_error() const;
 
+  const Route route_;
   Instant deadline_ = kNever;
   milliseconds backoff_{0};
   bool tried_as_follower_ = false;

@@ -12,6 +12,6 @@ struct RequestLimits;
 /// they do not apply to a forwarded request. validate() runs later, when the request is executed or
 /// forwarded. Errors: kLimitExceeded; kInvalidArgument if the call asks to wait, but is not a blocking read.
 Result<void> check_on_arrival(const state::Machine& machine, const RequestLimits& configured,
-                              const CallOptions& options, const Request& request);
+                              const CallOptions& options, const Request& request, const Route& route);
 
 }  // namespace holdfast::rpc

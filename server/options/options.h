@@ -16,7 +16,8 @@
 #include "net/encryption.h"
 #include "node/history/history_limits.h"
 #include "peer/keyring.h"
-#include "rpc/service_context.h"
+#include "rpc/catalog/settings.h"
+#include "rpc/member_info.h"
 #include "server/probes/address_rules.h"
 
 /// What holdfastd is told: by its command line, else by HOLDFAST_* variables, else by a TOML file.

@@ -4,6 +4,7 @@
 
 #include "raft/types.h"
 #include "rpc/call_sequence.h"
+#include "rpc/service_context.h"
 
 namespace holdfast::server {
 

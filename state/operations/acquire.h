@@ -19,6 +19,11 @@ struct OperationTraits<lock::Acquire> {
   }
 
   static Result<void> validate(const lock::Acquire& acquire);
+  static void add_uses(const lock::Acquire& acquire, Uses& uses) {
+    uses.names(How::kWrite, What::kLocks, acquire.lock);
+    for (const std::string& other : acquire.also) uses.names(How::kWrite, What::kLocks, other);
+    uses.attach(acquire.lease);
+  }
 
   static void encode(const lock::Acquire& acquire, auto to) {
     if (!has_terms(acquire)) return write_acquire(acquire, to.initAcquire());

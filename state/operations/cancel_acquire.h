@@ -20,6 +20,10 @@ struct OperationTraits<CancelAcquire> {
   static Result<void> validate(const CancelAcquire& cancel) {
     return all_of(check_name("the lock's name", cancel.lock), check_lease("a cancellation", cancel.lease));
   }
+  static void add_uses(const CancelAcquire& cancel, Uses& uses) {
+    uses.names(How::kWrite, What::kLocks, cancel.lock);
+    if (cancel.sequence != 0) uses.attach(cancel.lease);
+  }
 
   static void encode(const CancelAcquire& cancel, auto to) {
     auto out = to.initCancelAcquire();

@@ -12,6 +12,13 @@ template <>
 struct OperationTraits<auth::Change> {
   static std::uint16_t level_of(const auth::Change&) { return level::kUsers; }
   static Result<void> validate(const auth::Change& change);
+  static void add_uses(const auth::Change& change, Uses& uses) {
+    if (!change.is_of_rights() || change.rights.empty()) return uses.cluster(How::kAdminister);
+    for (const Right& right : change.rights) {
+      const auto what = static_cast<What>(std::min(right.kind, Right::Kind::kCluster));
+      uses.found.push_back({How::kAdminister, what, {right.begin, right.end}});
+    }
+  }
 
   static void encode(const auth::Change& change, auto to) {
     auto out = to.initChangeAuth();

@@ -19,6 +19,13 @@ template <>
 struct OperationTraits<ChangeCatalog> {
   static std::uint16_t level_of(const ChangeCatalog&) { return level::kCatalog; }
   static Result<void> validate(const ChangeCatalog& change);
+  static void add_uses(const ChangeCatalog& change, Uses& uses) {
+    if (std::holds_alternative<catalog::ReportProbes>(change.edit)) return uses.cluster(How::kAdminister);
+    // Only the service that a registration names. apply() checks the others.
+    const auto* const added = std::get_if<catalog::Register>(&change.edit);
+    if (added == nullptr || added->service.empty()) return uses.any_of(How::kWrite, What::kServices);
+    uses.names(How::kWrite, What::kServices, added->service.front().name);
+  }
   // Both are in state/catalog_codec.cc.
   static void encode(const ChangeCatalog& change, auto to);
   static bool is_in(auto from) { return from.isChangeCatalog(); }
@@ -39,6 +46,7 @@ template <>
 struct OperationTraits<CreateSession> {
   static std::uint16_t level_of(const CreateSession&) { return level::kCatalog; }
   static Result<void> validate(const CreateSession& create);
+  static void add_uses(const CreateSession&, Uses& uses) { uses.login(); }
   static void encode(const CreateSession& create, auto to);
   static bool is_in(auto from) { return from.isCreateSession(); }
   static Result<CreateSession> decode(auto from, const Blob& bytes);

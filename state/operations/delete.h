@@ -26,6 +26,7 @@ struct OperationTraits<config::Delete> {
     return all_of(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
                   check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
   }
+  static void add_uses(const config::Delete& remove, Uses& uses) { uses.keys(How::kWrite, remove.range); }
 
   static void encode(const config::Delete& remove, auto to) {
     auto out = to.initDelete();

@@ -21,6 +21,10 @@ struct OperationTraits<DeregisterInstance> {
     return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id),
                   check_sequence(wish.sequence, wish.lease));
   }
+  static void add_uses(const DeregisterInstance& request, Uses& uses) {
+    uses.names(How::kWrite, What::kServices, request.service);
+    if (request.sequence != 0) uses.attach(request.lease);
+  }
 
   static void encode(const DeregisterInstance& wish, auto to) {
     auto out = to.initDeregisterInstance();

@@ -12,6 +12,9 @@ struct OperationTraits<lock::Downgrade> {
   static Result<void> validate(const lock::Downgrade& downgrade) {
     return all_of(check_name("the lock's name", downgrade.lock), check_lease("a downgrade", downgrade.lease));
   }
+  static void add_uses(const lock::Downgrade& downgrade, Uses& uses) {
+    uses.names(How::kWrite, What::kLocks, downgrade.lock);
+  }
 
   static void encode(const lock::Downgrade& downgrade, auto to) {
     write_downgrade(downgrade, to.initDowngrade());

@@ -66,6 +66,13 @@ template <>
 struct OperationTraits<EditKeys> {
   static std::uint16_t level_of(const EditKeys&) { return level::kCatalog; }
   static Result<void> validate(const EditKeys& edit);
+  static void add_uses(const EditKeys& edit, Uses& uses) {
+    for (const KeyEdit& one : edit.edits) {
+      uses.keys(one.is_write() ? How::kWrite : How::kRead, one.range());
+      if (one.is_write() && one.session) uses.found.push_back({How::kWrite, What::kSession, {}, one.session});
+    }
+    if (edit.edits.empty()) uses.login();
+  }
   // Both are in state/catalog_codec.cc.
   static void encode(const EditKeys& edit, auto to);
   static bool is_in(auto from) { return from.isEditKeys(); }

@@ -23,6 +23,9 @@ struct OperationTraits<Proclaim> {
     return all_of(check_name("the election's name", proclaim.lock),
                   check_text("the leader's value", proclaim.value, lock::kMaxValueBytes));
   }
+  static void add_uses(const Proclaim& proclaim, Uses& uses) {
+    uses.names(How::kWrite, What::kLocks, proclaim.lock);
+  }
 
   static void encode(const Proclaim& proclaim, auto to) { write_proclamation(proclaim, to.initProclaim()); }
   static bool is_in(auto from) { return from.isProclaim(); }
@@ -51,6 +54,9 @@ struct OperationTraits<AskToResign> {
   static Result<void> validate(const AskToResign& ask) {
     return all_of(check_name("the election's name", ask.lock),
                   check_text("the successor's name", ask.successor, lock::kMaxValueBytes));
+  }
+  static void add_uses(const AskToResign& ask, Uses& uses) {
+    uses.names(How::kWrite, What::kLocks, ask.lock);
   }
 
   static void encode(const AskToResign& ask, auto to) { write_succession(ask, to.initAskToResign()); }

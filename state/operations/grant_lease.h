@@ -24,6 +24,7 @@ struct OperationTraits<GrantLease> {
                 "a lease's TTL must be between " + std::to_string(limits::kMinLeaseTtl.count()) + "ms and " +
                     std::to_string(most.count()) + "h, not " + std::to_string(grant.ttl.count()) + "ms");
   }
+  static void add_uses(const GrantLease&, Uses& uses) { uses.login(); }
 
   static void encode(const GrantLease& grant, auto to) {
     auto out = to.initGrantLease();

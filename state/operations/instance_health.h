@@ -29,6 +29,10 @@ struct OperationTraits<MarkInstance> {
                   check_text("the note", mark.note, limits::kMaxNameBytes),
                   check_sequence(mark.sequence, mark.lease));
   }
+  static void add_uses(const MarkInstance& mark, Uses& uses) {
+    uses.names(How::kWrite, What::kServices, mark.service);
+    if (mark.sequence != 0) uses.attach(mark.lease);
+  }
 
   static void encode(const MarkInstance& mark, auto to) {
     auto out = to.initMarkInstance();

@@ -9,6 +9,7 @@
 #include "state/operations/checks.h"
 #include "state/reply.h"
 #include "state/tables.h"
+#include "state/uses.h"
 
 /// What every header beside this one is made of.
 namespace holdfast::state {
@@ -21,6 +22,9 @@ namespace holdfast::state {
 ///     /// Whether it may be proposed. What it takes can be encoded, decoded and applied by every member.
 ///     /// Errors: kLimitExceeded, kInvalidArgument; the message names the thing, the limit and the way out.
 ///     static Result<void> validate(const T& operation);
+///     /// The permissions that it needs. Without this function, only cluster administrators may propose the
+///     /// operation, and it cannot be a method of the API.
+///     static void add_uses(const T& operation, Uses& uses);
 ///     /// `to`, `from`: a schema::Command::Builder, and a Reader. A setter's place counts: the order of
 ///     calls
 ///     /// is the order of the bytes, and these are compared between members.

@@ -20,6 +20,10 @@ struct OperationTraits<config::Put> {
         check_size("the key", put.key.size(), limits::kMaxKeyBytes),
         check_size("the key with its value", put.key.size() + put.value.size(), limits::kMostRequestBytes));
   }
+  static void add_uses(const config::Put& put, Uses& uses) {
+    uses.keys(How::kWrite, config::KeyRange::one(put.key));
+    uses.attach(put.lease);
+  }
 
   static void encode(const config::Put& put, auto to) {
     auto out = to.initPut();

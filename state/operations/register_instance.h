@@ -30,6 +30,10 @@ struct OperationTraits<RegisterInstance> {
   }
 
   static Result<void> validate(const RegisterInstance& wish);
+  static void add_uses(const RegisterInstance& request, Uses& uses) {
+    uses.names(How::kWrite, What::kServices, request.service);
+    uses.attach(request.instance.lease);
+  }
 
   static void encode(const RegisterInstance& wish, auto to) {
     if (level_of(wish) >= level::kRouting) {

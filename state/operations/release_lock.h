@@ -23,6 +23,9 @@ struct OperationTraits<ReleaseLock> {
     return all_of(check_name("the lock's name", release.lock),
                   check_text("the successor's name", release.successor, lock::kMaxValueBytes));
   }
+  static void add_uses(const ReleaseLock& release, Uses& uses) {
+    uses.names(How::kWrite, What::kLocks, release.lock);
+  }
 
   static void encode(const ReleaseLock& release, auto to) {
     if (!release.successor.empty()) return write_succession(release, to.initHandOver());

@@ -24,6 +24,7 @@ struct OperationTraits<ReplacePassword> {
     if (replace.new_hash.empty()) return fail(Errc::kInvalidArgument, "the new password is empty");
     return check_name("the user's name", replace.user);
   }
+  static void add_uses(const ReplacePassword&, Uses&) {}
 
   static void encode(const ReplacePassword& replace, auto to) {
     auto out = to.initReplacePassword();

@@ -16,6 +16,7 @@ struct OperationTraits<RevokeLease> {
   static Result<void> validate(const RevokeLease& revoke) {
     return check_lease("a revocation", revoke.lease);
   }
+  static void add_uses(const RevokeLease& revoke, Uses& uses) { uses.lease(How::kWrite, revoke.lease); }
 
   static void encode(const RevokeLease& revoke, auto to) {
     to.initRevokeLease().setLease(revoke.lease.value());

@@ -24,6 +24,9 @@ struct OperationTraits<SetMaintenance> {
     return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id),
                   check_text("the reason", wish.reason, limits::kMaxNameBytes));
   }
+  static void add_uses(const SetMaintenance& request, Uses& uses) {
+    uses.names(How::kWrite, What::kServices, request.service);
+  }
 
   static void encode(const SetMaintenance& wish, auto to) {
     auto out = to.initSetMaintenance();

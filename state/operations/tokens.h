@@ -44,6 +44,9 @@ struct OperationTraits<AddToken> {
       return fail(Errc::kInvalidArgument, "a token's TTL must be between 100ms and 2500000h");
     return check_name("the user's name", add.user);
   }
+  static void add_uses(const AddToken& token, Uses& uses) {
+    if (token.password_hash.empty()) uses.cluster(How::kAdminister);
+  }
 
   static void encode(const AddToken& add, auto to) {
     auto out = to.initAddToken();
@@ -87,6 +90,7 @@ template <>
 struct OperationTraits<EndToken> {
   static std::uint16_t level_of(const EndToken&) { return level::kUsers; }
   static Result<void> validate(const EndToken&) { return {}; }
+  static void add_uses(const EndToken&, Uses& uses) { uses.login(); }
 
   static void encode(const EndToken& end, auto to) { to.setEndToken(as_data(end.hash)); }
   static bool is_in(auto from) { return from.isEndToken(); }
@@ -110,6 +114,9 @@ struct OperationTraits<RevokeToken> {
                   "a token ID has 16 hexadecimal digits; \"holdfast user tokens USER\" lists the IDs");
     }
     return check_name("the user's name", revoke.user);
+  }
+  static void add_uses(const RevokeToken& revoke, Uses& uses) {
+    uses.names(How::kWrite, What::kUser, revoke.user);
   }
 
   static void encode(const RevokeToken& revoke, auto to) {

@@ -86,6 +86,7 @@ template <>
 struct OperationTraits<Transaction> {
   static std::uint16_t level_of(const Transaction& transaction);
   static Result<void> validate(const Transaction& transaction);
+  static void add_uses(const Transaction& transaction, Uses& uses);
   // These two are in transaction_codec.cc, for the one type of message that there is.
   static void encode(const Transaction& transaction, auto to);
   static bool is_in(auto from) { return from.isTransaction(); }

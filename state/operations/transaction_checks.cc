@@ -217,6 +217,27 @@ Result<void> check_changes_once(const Transaction& transaction) {
   return add_changes(transaction, 0, all);
 }
 
+/// Covers both branches, because the branch that runs is not known yet. Excludes what the response shows.
+void OperationTraits<Transaction>::add_uses(const Transaction& transaction, Uses& uses) {
+  for (const Compare& compare : transaction.compares) {
+    if (compare.target == Compare::Target::kLockToken) {
+      uses.names(How::kRead, What::kLocks, compare.range.begin);
+    } else {
+      uses.keys(How::kRead, compare.range);
+    }
+  }
+  for (const auto* const steps : {&transaction.then, &transaction.otherwise}) {
+    for (const Step& step : *steps) {
+      if (const auto* const nested = std::get_if<Transaction>(&step)) add_uses(*nested, uses);
+      if (const auto* const remove = std::get_if<DeleteStep>(&step)) uses.keys(How::kWrite, remove->range);
+      if (const auto* const put = std::get_if<PutStep>(&step)) {
+        uses.keys(How::kWrite, config::KeyRange::one(put->key));
+        uses.attach(put->lease);
+      }
+    }
+  }
+}
+
 Result<void> OperationTraits<Transaction>::validate(const Transaction& transaction) {
   // In this order: each relies on what those before it bound.
   std::size_t operations = 0;

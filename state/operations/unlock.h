@@ -16,6 +16,9 @@ struct OperationTraits<lock::Unlock> {
                   check_text("the operator's label", unlock.eviction.by, limits::kMaxNameBytes),
                   check_text("the reason", unlock.eviction.why, limits::kMaxNameBytes));
   }
+  static void add_uses(const lock::Unlock& unlock, Uses& uses) {
+    uses.names(How::kAdminister, What::kLocks, unlock.lock);
+  }
 
   static void encode(const lock::Unlock& unlock, auto to) { write_unlock(unlock, to.initUnlock()); }
   static bool is_in(auto from) { return from.isUnlock(); }

@@ -68,7 +68,7 @@ class Caller final : public rpc::etcd::Responder {
 };
 
 void call(ServerUnderFire& server, const Method& method, const std::vector<std::string_view>& requests) {
-  rpc::ServiceContext& context = server.begin_input();
+  rpc::ProtocolContext& context = server.begin_input();
   const std::unique_ptr<Message> request(method.request.New());
   const auto read = [&](std::string_view bytes) {
     return request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));

@@ -103,7 +103,7 @@ class ServerUnderFire::Impl final {
   bool leads() const { return node_->is_leader(); }
   /// An input has enabled authentication: the next ones would be refused before they reach a method.
   bool wants_login() const { return node_->machine().auth().mode() == auth::Mode::kOn; }
-  rpc::ServiceContext& context() { return server_->context(); }
+  rpc::ProtocolContext& context() { return server_->protocols(); }
 
   void take(net::Protocol spoken, std::string_view bytes) {
     spoken_ = spoken;
@@ -180,7 +180,7 @@ void ServerUnderFire::take(net::Protocol spoken, std::string_view bytes) {
   impl_->take(spoken, bytes);
 }
 
-rpc::ServiceContext& ServerUnderFire::begin_input() {
+rpc::ProtocolContext& ServerUnderFire::begin_input() {
   if (++taken_ % kInputsPerNode == 0 || !impl_->leads() || impl_->wants_login()) {
     impl_.reset();  // one loop a thread
     impl_ = std::make_unique<Impl>();

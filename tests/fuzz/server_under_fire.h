@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "net/served_connection.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
 
 namespace holdfast::fuzz {
 
@@ -25,7 +25,7 @@ class ServerUnderFire {
   /// with it.
   void take(net::Protocol spoken, std::string_view bytes);
   /// For calls without a connection, of one input. Valid until the next one.
-  rpc::ServiceContext& begin_input();
+  rpc::ProtocolContext& begin_input();
   /// Lets the node do what is ready.
   void turn();
   /// What a client's connection says when it makes calls, a few of each service.

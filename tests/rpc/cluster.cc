@@ -16,7 +16,7 @@ Member::Member(Cluster& cluster_in, std::size_t number)
       checkpoint(loop) {
   auto opened = net::Listener::open(cluster.loop, Endpoint{"127.0.0.1", 0}, {}, [this](net::Socket socket) {
     auto stream = kj::heap<net::MessageStream>(std::move(socket));
-    auto caller = server->context().admit({stream->remote().to_string()});
+    auto caller = server->protocols().admit({stream->remote().to_string()});
     connections.push_back(std::make_unique<net::RpcConnection>(kj::mv(stream), server->offer(caller)));
   });
   REQUIRE(opened);

@@ -125,12 +125,12 @@ TEST_CASE("a write that waits behind another ends exactly at its deadline, and n
   cluster.pass(milliseconds(1));
   const TimedCall second(cluster.follower(), a_put(), within(Duration(500)), &order);
   cluster.forwarding_fails.reset();
-  const Revision before = cluster.leader().context.revision();
+  const Revision before = cluster.leader().node.machine().revision();
   cluster.pass(seconds(2));
   CHECK(first.outcome == "ok");
   CHECK(second.took == Duration(500));
   CHECK(second.outcome == "unavailable");
-  CHECK(cluster.leader().context.revision().value() == before.value() + 1);
+  CHECK(cluster.leader().node.machine().revision().value() == before.value() + 1);
 }
 
 TEST_CASE("a lagging follower forwards a read after 250 ms, unless the deadline comes first") {
@@ -149,7 +149,7 @@ TEST_CASE("a blocking read waits exactly for its limit, and its last read gets a
   Gates cluster;
   CallOptions options = within(milliseconds(100));
   REQUIRE(cluster.begin(cluster.leader(), nullptr, a_put())->verdict() == "ok");
-  options.wait = Wait{cluster.leader().context.revision(), milliseconds(700)};
+  options.wait = Wait{cluster.leader().node.machine().revision(), milliseconds(700)};
   const TimedCall read(cluster.leader(), kGet, options);
   cluster.pass(milliseconds(1));
   const bool has_quorum = GENERATE(true, false);

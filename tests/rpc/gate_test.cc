@@ -246,7 +246,8 @@ TEST_CASE("a password change is rejected before any hash if a member is too old"
 TEST_CASE_METHOD(Gates, "a certificate stands for its user, unless a token is shown") {
   change({{kAddNames, "ana", {"dns:shop"}}});
   const auto verdict = [&](const Caller& certified, const std::string& token = "") {
-    return begin(follower(), follower().context.gate.with_token(follower().context.admit(certified), token),
+    return begin(follower(),
+                 follower().context.gate.with_token(follower().context.protocols.admit(certified), token),
                  config::Put{"a/k", {}, {}, {}})
         ->verdict();
   };

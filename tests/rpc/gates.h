@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "rpc/call_sequence.h"
+#include "rpc/service_context.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/rpc/fake_secrets.h"
@@ -107,7 +108,7 @@ class Gates : private OtherMembers {
   /// A new connection.
   static std::shared_ptr<const Caller> showing(GatedMember& at, const std::string& token,
                                                bool lasts = false) {
-    return at.context.gate.with_token(at.context.admit({"client:1"}), token, lasts);
+    return at.context.gate.with_token(at.context.protocols.admit({"client:1"}), token, lasts);
   }
   /// `caller`: null: the member itself. Runs for a tenth of a second.
   std::unique_ptr<Asking> begin(GatedMember& at, std::shared_ptr<const Caller> caller, Request request) {

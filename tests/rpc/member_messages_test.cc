@@ -143,7 +143,7 @@ std::set<std::size_t> indices(const std::variant<Asked...>*, Pick pick) {
   const auto add = [&](auto* asked, AnsweredBy by) {
     if (by != AnsweredBy::kThisMember) found.insert(pick(asked));
   };
-  (add(static_cast<Asked*>(nullptr), RowOf<Asked>::kAnsweredBy), ...);
+  (add(static_cast<Asked*>(nullptr), route_of(Asked()).answered_by), ...);
   return found;
 }
 
@@ -151,9 +151,7 @@ std::set<std::size_t> indices(const std::variant<Asked...>*, Pick pick) {
 const Request& request_for(const Answer& answer, const std::vector<Request>& all) {
   for (const Request& request : all) {
     const bool fits = std::visit(
-        [&]<typename Asked>(const Asked&) {
-          return std::holds_alternative<typename RowOf<Asked>::Answer>(answer);
-        },
+        [&]<typename Asked>(const Asked&) { return std::holds_alternative<ResponseOf<Asked>>(answer); },
         request);
     if (fits) return request;
   }
@@ -200,7 +198,7 @@ TEST_CASE("a member's own call stays its own, and that of a client without a nam
 TEST_CASE("every answer of another member is the same on this side") {
   const std::vector<Request> all = sample_requests();
   auto left = indices(static_cast<const Request*>(nullptr), []<typename Asked>(Asked*) {
-    return Answer(std::in_place_type<typename RowOf<Asked>::Answer>).index();
+    return Answer(std::in_place_type<ResponseOf<Asked>>).index();
   });
   for (const Answer& given : answers()) {
     CAPTURE(given.index());

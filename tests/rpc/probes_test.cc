@@ -85,8 +85,11 @@ std::string output_after_probes(std::deque<ProbeOutcome> script) {
   cluster.pass(seconds(5));  // the followers apply the registration
   std::deque<ProbeScheduler> schedulers;
   for (GatedMember& member : cluster.members()) {
-    schedulers.emplace_back(member.context, std::make_unique<ScriptedProbes>(member.timers, script),
-                            member.logging, ProbeScheduler::Settings{});
+    ServiceContext& context = member.context;
+    const ProbeScheduler::Ports ports{context.loop,   context.node, context.identity,
+                                      context.others, context,      context.prober};
+    schedulers.emplace_back(ports, std::make_unique<ScriptedProbes>(member.timers, script), member.logging,
+                            ProbeScheduler::Settings{});
     schedulers.back().start();
   }
   cluster.pass(seconds(5));

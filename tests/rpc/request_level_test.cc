@@ -1,5 +1,4 @@
-#include "rpc/stages/request_level.h"
-
+#include "rpc/methods.h"
 #include "state/feature_level.h"
 #include "tests/catch.h"
 

@@ -39,7 +39,7 @@ TEST_CASE("the event cache keeps a bounded amount, and finds a larger batch whil
 
 TEST_CASE("streams receive a shared text in pieces at their own pace, and it is encoded once") {
   Cluster cluster;
-  rpc::ServiceContext& context = cluster.leader().server->context();
+  rpc::ProtocolContext& context = cluster.leader().server->protocols();
   std::string expected = "<";
   int encoded = 0;
   const auto text = std::make_shared<rpc::SharedText>([&](std::string& out, std::size_t) {
@@ -74,7 +74,7 @@ TEST_CASE("a generator that produces nothing still ends its turn") {
   Cluster cluster;
   int calls = 0;
   std::vector<std::string> slices;
-  rpc::PacedOutput output(cluster.leader().server->context(), 1,
+  rpc::PacedOutput output(cluster.leader().server->protocols(), 1,
                           [&](std::string_view slice) { slices.emplace_back(slice); });
   output.add_generator([&](std::string&) { return ++calls == 3; });
   output.add("end");

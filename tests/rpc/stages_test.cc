@@ -1,7 +1,6 @@
 #include <string>
 
-#include "rpc/request_traits.h"
-#include "rpc/service_context.h"
+#include "rpc/member_info.h"
 #include "rpc/stages/validation.h"
 #include "tests/catch.h"
 
@@ -23,29 +22,75 @@ TEST_CASE("the size limit applies to every kind of key write, but not to a forwa
   forwarded.reach = Reach::kThisMember;
   for (const Request& request : {Request(put), Request(transact), Request(edit)}) {
     INFO(Methods::kNames[request.index()]);
-    CHECK(check_on_arrival(machine, {.bytes = 11}, {}, request).has_value());
-    CHECK_FALSE(check_on_arrival(machine, {.bytes = 10}, {}, request).has_value());
-    CHECK(check_on_arrival(machine, {.bytes = 10}, forwarded, request).has_value());
+    CHECK(check_on_arrival(machine, {.bytes = 11}, {}, request, route_of(request)).has_value());
+    CHECK_FALSE(check_on_arrival(machine, {.bytes = 10}, {}, request, route_of(request)).has_value());
+    CHECK(check_on_arrival(machine, {.bytes = 10}, forwarded, request, route_of(request)).has_value());
   }
 }
 
 TEST_CASE("a transaction is routed as a read until it contains a write") {
   Transact transact;
-  CHECK(is_read(transact));
-  CHECK(answered_by(transact) == AnsweredBy::kAnyMember);
-  CHECK_FALSE(is_ordered_write(transact));
+  CHECK(route_of(transact).is_read());
+  CHECK(route_of(transact).answered_by == AnsweredBy::kAnyMember);
+  CHECK_FALSE(route_of(transact).has(Route::kOrdered));
 
   transact.transaction.otherwise = {state::PutStep()};
-  CHECK_FALSE(is_read(transact));
-  CHECK(answered_by(transact) == AnsweredBy::kLeader);
-  CHECK(is_ordered_write(transact));
+  CHECK_FALSE(route_of(transact).is_read());
+  CHECK(route_of(transact).answered_by == AnsweredBy::kLeader);
+  CHECK(route_of(transact).has(Route::kOrdered));
 }
 
 TEST_CASE("writes that wait or take several steps do not hold up their connection") {
-  CHECK(is_ordered_write(config::Put()));
-  CHECK(is_ordered_write(DeleteRange()));
-  CHECK_FALSE(is_ordered_write(AcquireLock()));
-  CHECK_FALSE(is_ordered_write(Compact()));
+  CHECK(route_of(config::Put()).has(Route::kOrdered));
+  CHECK(route_of(DeleteRange()).has(Route::kOrdered));
+  CHECK_FALSE(route_of(AcquireLock()).has(Route::kOrdered));
+  CHECK_FALSE(route_of(Compact()).has(Route::kOrdered));
+}
+
+namespace examples {
+
+template <Limits kLimits, Filter kFilter = Filter::kNone>
+struct Declared {
+  using Declaration = Declare<"example", state::Done, level::kFirst, kLimits, kFilter>;
+};
+struct Routed {
+  Route route() const;
+};
+struct Permitted {
+  void add_uses(Uses& uses) const;
+};
+struct Reading {
+  Result<state::Done> read() const;
+};
+struct Starting {
+  void start(Pending pending) const;
+};
+struct Validated {
+  Result<void> validate() const;
+};
+template <typename... Parts>
+struct Example : Parts... {};
+
+}  // namespace examples
+
+TEST_CASE("a method that omits a property which affects safety does not compile") {
+  using namespace examples;
+  using Plain = Declared<Limits::kMessageSize>;
+  STATIC_REQUIRE(CompleteMethod<Example<Plain, Routed, Permitted, Reading>>);
+  STATIC_REQUIRE_FALSE(CompleteMethod<Example<Plain, Permitted, Reading>>);
+  STATIC_REQUIRE_FALSE(CompleteMethod<Example<Plain, Routed, Reading>>);
+  STATIC_REQUIRE_FALSE(CompleteMethod<Example<Plain, Routed, Permitted>>);
+  STATIC_REQUIRE_FALSE(CompleteMethod<Example<Plain, Routed, Permitted, Reading, Starting>>);
+
+  STATIC_REQUIRE(
+      CompleteMethod<Example<Declared<Limits::kValidated>, Routed, Permitted, Reading, Validated>>);
+  STATIC_REQUIRE_FALSE(CompleteMethod<Example<Declared<Limits::kValidated>, Routed, Permitted, Reading>>);
+  STATIC_REQUIRE_FALSE(CompleteMethod<Example<Plain, Routed, Permitted, Reading, Validated>>);
+  STATIC_REQUIRE_FALSE(
+      CompleteMethod<Example<Declared<Limits::kRequestSize>, Routed, Permitted, Starting, Validated>>);
+  STATIC_REQUIRE_FALSE(
+      CompleteMethod<
+          Example<Declared<Limits::kMessageSize, Filter::kAfterRead>, Routed, Permitted, Reading>>);
 }
 
 }  // namespace holdfast::rpc

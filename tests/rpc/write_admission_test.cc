@@ -19,6 +19,12 @@ struct Posted final : node::Executor {
   std::deque<Callback<void()>> tasks;
 };
 
+void admit(WriteAdmission& writes, std::uint64_t connection, std::size_t bytes, Callback<void()> write,
+           bool is_release = false) {
+  writes.try_admit(connection, bytes, is_release) ? write()
+                                                  : writes.wait(connection, bytes, std::move(write));
+}
+
 }  // namespace
 
 TEST_CASE("a small write is next, however much others have sent before it") {
@@ -26,12 +32,12 @@ TEST_CASE("a small write is next, however much others have sent before it") {
   WriteAdmission writes(loop);
   int begun = 0;
   for (std::uint64_t connection = 1; connection <= 14; ++connection) {
-    for (int i = 0; i < 5; ++i) writes.admit(connection, kLarge, [&begun] { ++begun; });
+    for (int i = 0; i < 5; ++i) admit(writes, connection, kLarge, [&begun] { ++begun; });
   }
   loop.run();
   CHECK(begun == 4);  // what is on its way to the disks at a time
   bool small_begun = false;
-  writes.admit(99, 100, [&small_begun] { small_begun = true; });
+  admit(writes, 99, 100, [&small_begun] { small_begun = true; });
   loop.run();
   CHECK_FALSE(small_begun);
   writes.done(kLarge);
@@ -49,10 +55,10 @@ TEST_CASE("a release passes the waiting writes of other connections, but cannot 
   int large = 0;
   int releases = 0;
   const auto release = [&](std::uint64_t connection) {
-    writes.admit(
-        connection, 100, [&releases] { ++releases; }, /*is_release=*/true);
+    admit(
+        writes, connection, 100, [&releases] { ++releases; }, /*is_release=*/true);
   };
-  for (int i = 0; i < 5; ++i) writes.admit(1, kLarge, [&large] { ++large; });
+  for (int i = 0; i < 5; ++i) admit(writes, 1, kLarge, [&large] { ++large; });
   release(2);
   CHECK(releases == 1);
   release(1);  // The writes of one connection keep their order.

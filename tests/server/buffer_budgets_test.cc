@@ -1,7 +1,7 @@
 #include "server/buffer_budgets.h"
 
 #include "base/limits.h"
-#include "rpc/service_context.h"
+#include "rpc/server_statistics.h"
 #include "tests/catch.h"
 
 namespace holdfast::server {

@@ -31,8 +31,8 @@ class PassedCalls::Call final : public Waiting {
     }
     auto answered = lifetime_.guard([this, options](Result<rpc::Answer> answer) {
       if (is_connected())
-        end_soon(
-            {Fate::kAnswered, std::move(answer), options.token_user(), to_.service().context().revision()});
+        end_soon({Fate::kAnswered, std::move(answer), options.token_user(),
+                  to_.service().context().protocols.revision()});
     });
     calls_.schedule_.after(calls_.network_.delay(),
                            [to = &to_, incarnation = incarnation_, request, options, answered] {

@@ -10,6 +10,7 @@
 #include "base/logging.h"
 #include "node/node.h"
 #include "rpc/call.h"
+#include "rpc/service_context.h"
 #include "tests/sim/auth/plain_secrets.h"
 
 namespace holdfast::sim {
@@ -29,7 +30,7 @@ class Service {
   Service(Ports ports, node::Node& node, rpc::Identity identity, Random random);
   ~Service();
   rpc::ServiceContext& context() { return context_; }
-  rpc::MemberStatus status() const { return rpc::own_status(context_); }
+  rpc::MemberStatus status() const { return rpc::own_status(context_.member); }
   /// As the member's own call, which needs no rights and is not passed on. Which member is asked, and the way
   /// there and back, is the simulator's: door.h.
   void call(rpc::Request request, Duration timeout, const state::Stamp& stamp, Answered answered);

@@ -89,6 +89,8 @@ BANNED = [
     (r"\[=\]", "a capture names what it takes", set()),
     (r"\bTODO\b|\bFIXME\b|\bXXX\b", "what is unfinished is an issue, not a comment", set()),
 ]
+KNOW_SERVICE_CONTEXT = {f"rpc/{name}" for name in ("service_context", "protocol_context", "capnp/api_server", "call_layer", "call",
+                                                   "pending", "stages/execution")}
 BANNED_NAMES = re.compile(r"(^|_)(util|utils|misc|helper|helpers|common)(_|\.|$)")
 # A function of production code longer than this hides two.
 MAX_FUNCTION = 70
@@ -148,14 +150,14 @@ def include_edges(root):
 
 
 def one_way_in(root):
-    """What a protocol wants to know of the node is a request of rpc/methods.h. Metrics read the counters, once they are admitted."""
+    """Handlers receive single components and protocols receive ProtocolContext, so neither can bypass a call's checks."""
     for path in sources(root):
         relative = path.relative_to(root)
-        if relative.parts[:2] not in (("rpc", "capnp"), ("rpc", "etcd"), ("rpc", "http"), ("rpc", "dns"), ("rpc", "consul")) or "metrics" in relative.parts:
+        if relative.parts[0] != "rpc" or relative.with_suffix("").as_posix() in KNOW_SERVICE_CONTEXT:
             continue
         for number, line in enumerate(without_comments(path.read_text()), 1):
-            if re.search(r"\bcontext_?\.node\b", line):
-                yield f"{relative}:{number}: {line.strip()[:80]}: asks the node itself"
+            if re.search(r"\bServiceContext\b|service_context\.h", line):
+                yield f"{relative}:{number}: only the wiring and Call may know ServiceContext"
 
 
 def functions(lines):

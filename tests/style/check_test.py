@@ -105,10 +105,11 @@ class Rules(unittest.TestCase):
             self.assertTrue(self.breaches(check.shared_names, {"cli/a/a.cc": source % "int f(const std::string& a) { return 1; }",
                                                                "cli/b/b.cc": other}), other)
 
-    def test_a_protocol_that_asks_the_node_itself_is_seen(self):
-        line = "return context.node.leader();\n"
-        self.assertTrue(self.breaches(check.one_way_in, {"rpc/etcd/a.cc": line}))
-        self.assertFalse(self.breaches(check.one_way_in, {"rpc/a.cc": line}))
+    def test_only_the_wiring_and_the_call_may_know_the_service_context(self):
+        for line in ("void f(ServiceContext& context);\n", '#include "rpc/service_context.h"\n'):
+            self.assertTrue(self.breaches(check.one_way_in, {"rpc/etcd/a.cc": line}))
+            self.assertTrue(self.breaches(check.one_way_in, {"rpc/methods/a.cc": line}))
+            self.assertFalse(self.breaches(check.one_way_in, {"rpc/call.cc": line, "server/a.cc": line}))
 
     def test_an_event_that_is_not_written_any_more_is_seen(self):
         files = {"tests/style/log_events.txt": "# of every release\nready\nspace_low\nspace_back\naccept_failed\n",

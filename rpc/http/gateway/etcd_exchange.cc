@@ -15,7 +15,7 @@ constexpr std::size_t kPiece = 64 * limits::kKiB;  // that is read, or written, 
 constexpr std::size_t kFirstPiece = 4 * limits::kKiB;
 
 /// Base64 has four bytes for three, and may be written with escapes.
-std::size_t most_bytes(const ServiceContext& context) { return 2 * context.limits.frame_bytes(); }
+std::size_t most_bytes(const ProtocolContext& context) { return 2 * context.limits.frame_bytes(); }
 
 /// The elements of the list, without its brackets.
 SharedText& json_of(etcd::WatchEvents& events) {

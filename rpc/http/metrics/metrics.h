@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/counters.h"
-#include "rpc/service_context.h"
+#include "rpc/protocol_context.h"
 
 /// What /metrics says: counters of all layers and facts of the moment, as Prometheus reads them.
 namespace holdfast::rpc::http {
@@ -15,6 +15,14 @@ namespace holdfast::rpc::http {
 using Labels = std::vector<prometheus::ClientMetric::Label>;
 
 inline double number(const Counter& counter) { return static_cast<double>(counter.value()); }
+
+/// The result of ReadMetrics, and the counters of the protocols.
+struct MetricSources : MemberInfo {
+  const Loop& loop;
+  const Counters& counters;
+  const Overload& overload;
+  const AuditLog* audit;
+};
 
 /// Gathers values. Those of one name stand together, whatever the order in which they come.
 class Metrics {
@@ -45,8 +53,8 @@ class Metrics {
   std::vector<prometheus::MetricFamily> families_;
 };
 
-void add_etcd_metrics(const ServiceContext& context, Metrics& out);      ///< under the names that etcd has
-void add_holdfast_metrics(const ServiceContext& context, Metrics& out);  ///< what etcd has no name for
-void add_process_metrics(Metrics& out);                                  ///< as every client library has them
+void add_etcd_metrics(const MetricSources& context, Metrics& out);      ///< under the names that etcd has
+void add_holdfast_metrics(const MetricSources& context, Metrics& out);  ///< what etcd has no name for
+void add_process_metrics(Metrics& out);                                 ///< as every client library has them
 
 }  // namespace holdfast::rpc::http

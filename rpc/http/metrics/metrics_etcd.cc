@@ -20,13 +20,13 @@ constexpr std::array<std::string_view, 17> kCodes = {
     "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
     "DataLoss", "Unauthenticated"};
 
-double count_calls(const ServiceContext& context, const Request& like) {
+double count_calls(const MetricSources& context, const Request& like) {
   const CallCounters& calls = context.counters.calls.at(like.index());
   return static_cast<double>(calls.succeeded.value() + calls.failed.value() + calls.unknown.value());
 }
 
 /// Who this member is, and what it is part of. As etcd has it, the text is a label.
-void add_identity(const ServiceContext& context, Metrics& out) {
+void add_identity(const MetricSources& context, Metrics& out) {
   const auto& learners = context.node.membership().learners;
   const bool is_learner = std::any_of(learners.begin(), learners.end(), [&](const raft::Member& member) {
     return member.id == context.identity.member;
@@ -42,7 +42,7 @@ void add_identity(const ServiceContext& context, Metrics& out) {
             {{"cluster_version", std::string(kMinorVersion)}});
 }
 
-void add_server(const ServiceContext& context, Metrics& out) {
+void add_server(const MetricSources& context, Metrics& out) {
   const node::Node& node = context.node;
   const raft::Status status = node.status();
   const node::Held held = node.held();
@@ -78,7 +78,7 @@ void add_server(const ServiceContext& context, Metrics& out) {
               number(context.counters.unhealthy));
 }
 
-void add_storage(const ServiceContext& context, Metrics& out) {
+void add_storage(const MetricSources& context, Metrics& out) {
   const DataDirectory& directory = context.data_directory;
   if (directory.storage_use) {
     const node::StorageUse use = directory.storage_use();
@@ -108,7 +108,7 @@ void add_storage(const ServiceContext& context, Metrics& out) {
               count_calls(context, Transact()));
 }
 
-void add_members(const ServiceContext& context, Metrics& out) {
+void add_members(const MetricSources& context, Metrics& out) {
   if (!context.server.traffic) return;
   for (const MemberId member : raft::all_members(context.node.membership())) {
     const auto known = context.server.traffic->find(member);
@@ -154,7 +154,7 @@ void add_method(const etcd::Method& method, const GrpcCounters& counters, Metric
 
 }  // namespace
 
-void add_etcd_metrics(const ServiceContext& context, Metrics& out) {
+void add_etcd_metrics(const MetricSources& context, Metrics& out) {
   add_identity(context, out);
   add_server(context, out);
   add_storage(context, out);

@@ -22,7 +22,7 @@ void add_versions(const state::Machine& machine, Metrics& out) {
             state::kSupportedLevel);
 }
 
-void add_state(const ServiceContext& context, Metrics& out) {
+void add_state(const MetricSources& context, Metrics& out) {
   const state::Machine& machine = context.node.machine();
   const auto gauge = [&out](std::string_view name, std::string_view help, std::uint64_t value) {
     out.gauge(name, help, static_cast<double>(value));
@@ -38,7 +38,7 @@ void add_state(const ServiceContext& context, Metrics& out) {
   gauge("holdfast_watches", "Open watches at this member.", context.node.held().watches);
 }
 
-void add_service_health(const ServiceContext& context, Metrics& out) {
+void add_service_health(const MetricSources& context, Metrics& out) {
   std::map<std::string, std::size_t> instances = {{"passing", 0}, {"warning", 0}, {"critical", 0}};
   std::map<Routing, std::size_t> services;
   std::size_t unchecked = 0;
@@ -209,7 +209,7 @@ void add_certificates(const char* port, const net::Encryption* encryption, Insta
 
 }  // namespace
 
-void add_holdfast_metrics(const ServiceContext& context, Metrics& out) {
+void add_holdfast_metrics(const MetricSources& context, Metrics& out) {
   const std::vector<node::Condition> conditions = context.node.conditions();
   out.gauge("holdfast_conditions", "Number of active health conditions. 0 means that this member is healthy.",
             static_cast<double>(conditions.size()));

@@ -11,9 +11,12 @@ kj::Promise<void> serve_metrics(Client& client, const HttpRequest& /*request*/, 
         if (!admitted) {
           return send_rejection(response, ErrorFormat::kText, 403, admitted.error().message);
         }
+        const ProtocolContext& context = client.context;
+        const MetricSources sources{*std::get<const MemberInfo*>(*admitted), context.loop, context.counters,
+                                    context.overload, context.audit};
         Metrics metrics;
-        add_etcd_metrics(client.context, metrics);
-        add_holdfast_metrics(client.context, metrics);
+        add_etcd_metrics(sources, metrics);
+        add_holdfast_metrics(sources, metrics);
         add_process_metrics(metrics);
         return send_answer(response, 200, "text/plain; version=0.0.4; charset=utf-8", metrics.text());
       });

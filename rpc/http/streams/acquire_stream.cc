@@ -24,7 +24,7 @@ kj::Duration pause_at(std::size_t position) {
 class PositionReporter {
  public:
   PositionReporter(const StreamRequest& request, const AcquireLock& acquire, const CallOptions& options)
-      : request_(request), position_(request.client.context, acquire, options) {}
+      : request_(request), position_(request.client.context.queue_position(acquire, options)) {}
 
   /// Never resolves.
   kj::Promise<Result<Answer>> run() {

@@ -11,7 +11,7 @@ namespace {
 /// The promise adapter of send_changes().
 class ChangeWatch final : private WatchSender, private kj::TaskSet::ErrorHandler {
  public:
-  ChangeWatch(kj::PromiseFulfiller<Error>& ended, ServiceContext& context, std::unique_ptr<WatchFeed> feed,
+  ChangeWatch(kj::PromiseFulfiller<Error>& ended, ProtocolContext& context, std::unique_ptr<WatchFeed> feed,
               EventStream& stream, SendEvent send_event)
       : WatchSender(context, std::move(feed)), ended_(ended), stream_(stream), send_(std::move(send_event)) {
     resume();
@@ -37,8 +37,8 @@ class ChangeWatch final : private WatchSender, private kj::TaskSet::ErrorHandler
 
 }  // namespace
 
-kj::Promise<Error> send_changes(ServiceContext& context, std::unique_ptr<WatchFeed> feed, EventStream& stream,
-                                SendEvent send) {
+kj::Promise<Error> send_changes(ProtocolContext& context, std::unique_ptr<WatchFeed> feed,
+                                EventStream& stream, SendEvent send) {
   return kj::newAdaptedPromise<Error, ChangeWatch>(context, std::move(feed), stream, std::move(send));
 }
 

@@ -16,7 +16,7 @@ using SendEvent = Callback<kj::Promise<void>(const std::shared_ptr<EncodedEvent>
 
 /// Sends the feed's events while the stream has room, starting in a later turn. Resolves with the error that
 /// ends the watch. Dropping the promise closes the watch. The stream must outlive the promise.
-kj::Promise<Error> send_changes(ServiceContext& context, std::unique_ptr<WatchFeed> feed, EventStream& stream,
-                                SendEvent send);
+kj::Promise<Error> send_changes(ProtocolContext& context, std::unique_ptr<WatchFeed> feed,
+                                EventStream& stream, SendEvent send);
 
 }  // namespace holdfast::rpc::http

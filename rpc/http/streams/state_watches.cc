@@ -140,7 +140,7 @@ class ClusterWatch {
 
 template <typename StateWatch>
 kj::Promise<Error> run_counted(const StreamRequest& request, schema::Streams::Watch::Reader watch) {
-  auto counted = count_watch(request.client.context, request.client.options());
+  auto counted = request.client.context.watches.count(request.client.options().connection());
   if (!counted) return std::move(counted).error();
   auto state = kj::heap<StateWatch>(request, watch);
   auto running = state->run();

@@ -30,7 +30,7 @@ constexpr std::size_t kMaxWatchIdBytes = 128;
 /// `group` is shared by the stream's watches of keys.
 kj::Promise<OpenedFeed> open_changes(const StreamRequest& request, WatchRequest::Reader watch,
                                      const std::shared_ptr<node::WatchGroup>& group) {
-  ServiceContext& context = request.client.context;
+  ProtocolContext& context = request.client.context;
   const CallOptions options = request.options(/*lasts=*/false);
   if (watch.isService()) return open_feed(context, read_service_watch(watch.getService()), options);
   WatchKeys keys = read_keys_watch(watch.getKeys());

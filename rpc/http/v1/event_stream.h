@@ -73,7 +73,7 @@ class EventStream {
   void schedule_waiting();
   void serve_waiting();
 
-  ServiceContext& context_;
+  ProtocolContext& context_;
   const node::FairTaskQueue::Owner connection_;
   std::size_t sources_;
   bool has_started_ = false;

@@ -13,7 +13,6 @@
 #include "rpc/http/transport/response.h"
 #include "rpc/http/v1/native_backup.h"
 #include "rpc/http/v1/native_json.h"
-#include "rpc/response_budget.h"
 #include "schema/fields.h"
 
 namespace holdfast::rpc::http {
@@ -100,7 +99,7 @@ struct NativeResponder {
   kj::Promise<void> encode_when_idle(Result<Answer>&& answer, capnp::MessageSize size) const {
     return client.context.pacing->large_results.wait().then(
         [*this, answer = std::move(answer), size]() mutable {
-          const BufferUse budget = response_budget(client.context);
+          const BufferUse budget = client.context.response_budget();
           if (budget.used_bytes > budget.limit_bytes) return encode_when_idle(std::move(answer), size);
           return encode(answer, size);
         });
@@ -174,12 +173,6 @@ kj::Promise<void> serve_call(Client& client, const NativeMethod& method, std::st
   if (!token.empty() && method.call != nullptr)
     method.call->in(params).getAs<schema::Call>().setToken(as_text(token));
 
-  client.channel.is_polling = method.is_long_poll(params.asReader());
-  if (client.channel.is_polling || method.may_queue_for_lock(params.asReader())) {
-    const Result<void> allowed = client.check_wait_limit();
-    if (!allowed) return send_error(response, allowed.error());
-    client.channel.start_waiting();
-  }
   if (method.answer == NativeMethod::Answer::kFile) {
     return serve_backup(client, params.asReader().as<schema::Cluster::BackupParams>(), response);
   }
@@ -189,6 +182,13 @@ kj::Promise<void> serve_call(Client& client, const NativeMethod& method, std::st
     Result<Request> request = method.api->read(root.asReader());
     if (!request) return responder.respond(fail(std::move(request.error())));
     const CallOptions options = client.options(method.api->read_call(root.asReader()));
+    const rpc::Route route = route_of(*request);
+    client.channel.is_polling = options.wait || route.has(rpc::Route::kWaitsForChange);
+    if (client.channel.is_polling || route.has(rpc::Route::kWaitsForLock)) {
+      const Result<void> allowed = client.check_wait_limit();
+      if (!allowed) return send_error(response, allowed.error());
+      client.channel.start_waiting();
+    }
     return kj::newAdaptedPromise<kj::Promise<void>, NativeCall>(responder, *std::move(request), options);
   } catch (const kj::Exception& exception) {
     return responder.send_exception(exception);

@@ -134,20 +134,6 @@ NativeMethod::NativeMethod(InterfaceSchema::Method method_in, Answer answer_in)
   if (ok == capnp::Schema::from<Config::ChangeList>()) paging = Paging::kChanges;
 }
 
-bool NativeMethod::is_long_poll(capnp::AnyStruct::Reader params) const {
-  if (call != nullptr && call->in(params).getAs<schema::Call>().hasWait()) return true;
-  if (params_type == capnp::Schema::from<schema::Locks::InspectParams>()) {
-    return params.as<schema::Locks::InspectParams>().getWaitMs() != 0;
-  }
-  return params_type == capnp::Schema::from<schema::Cluster::EndpointsParams>() &&
-         params.as<schema::Cluster::EndpointsParams>().getKnown().size() > 0;
-}
-
-bool NativeMethod::may_queue_for_lock(capnp::AnyStruct::Reader params) const {
-  return params_type == capnp::Schema::from<schema::Locks::AcquireParams>() &&
-         params.as<schema::Locks::AcquireParams>().getAcquire().getQueue();
-}
-
 capnp::AnyStruct::Reader NativeMethod::ok_in(capnp::AnyStruct::Reader results) const {
   if (outcome == nullptr) return results;
   return outcome->in(results).getAs<schema::Outcome<>>().getOk().getAs<capnp::AnyStruct>();

@@ -30,10 +30,6 @@ struct NativeMethod {
 
   NativeMethod(capnp::InterfaceSchema::Method method_in, Answer answer_in);
 
-  /// Whether the request waits for a change and has no effect.
-  bool is_long_poll(capnp::AnyStruct::Reader params) const;
-  bool may_queue_for_lock(capnp::AnyStruct::Reader params) const;
-
   /// The struct of the type `ok` in the results of a successful call.
   capnp::AnyStruct::Reader ok_in(capnp::AnyStruct::Reader results) const;
   bool has_next_page(capnp::AnyStruct::Reader page) const;

@@ -69,7 +69,7 @@ class Asked final : public etcd::Responder {
       : cluster_(member.cluster) {
     const etcd::Method* const method = etcd::find_method(path);
     REQUIRE(method);
-    rpc::ServiceContext& context = member.server->context();
+    rpc::ProtocolContext& context = member.server->protocols();
     const etcd::Invocation invocation{context, context.admit({}), {}, false, is_encrypted};
     work_ = method->begin(invocation, *this, request);
   }

@@ -18,7 +18,7 @@ constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
 constexpr std::string_view kWatch = "/etcdserverpb.Watch/Watch";
 constexpr std::string_view kLock = "/v3lockpb.Lock/Lock";
 
-rpc::GrpcCounters& counters(rpc::ServiceContext& context, std::string_view path) {
+rpc::GrpcCounters& counters(rpc::ProtocolContext& context, std::string_view path) {
   return context.counters.grpc[rpc::etcd::find_method(path)];
 }
 
@@ -48,7 +48,7 @@ struct Calls {
   }
 
   Cluster cluster{3};
-  rpc::ServiceContext& context = cluster.leader().server->context();
+  rpc::ProtocolContext& context = cluster.leader().server->protocols();
   GrpcServer server{cluster};
   std::unique_ptr<GrpcClient> client = server.connect();
 };
@@ -79,7 +79,7 @@ TEST_CASE_METHOD(Calls, "a call that its caller resets, or leaves with its conne
 
 TEST_CASE("who waits for an answer until the deadline has not just changed its mind") {
   Cluster cluster;
-  rpc::ServiceContext& context = cluster.leader().server->context();
+  rpc::ProtocolContext& context = cluster.leader().server->protocols();
   const auto drop_after = [&](std::string_view path, milliseconds timeout) {
     const rpc::etcd::CountedCall call(context, *rpc::etcd::find_method(path), timeout);
     cluster.run_for(milliseconds(20));
@@ -99,7 +99,7 @@ TEST_CASE("who waits for an answer until the deadline has not just changed its m
 
 TEST_CASE("a wait in a queue is no time that a call takes") {
   Cluster cluster;
-  rpc::ServiceContext& context = cluster.leader().server->context();
+  rpc::ProtocolContext& context = cluster.leader().server->protocols();
   {
     rpc::etcd::CountedCall call(context, *rpc::etcd::find_method(kLock));
     call.joined_queue();

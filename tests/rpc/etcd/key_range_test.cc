@@ -239,7 +239,7 @@ TEST_CASE("more keys than a page has are all told, each once") {
 
 TEST_CASE("a range that a compaction overtakes is of one revision all the same") {
   KeyStore store;
-  rpc::ServiceContext& context = store.member().server->context();
+  rpc::ProtocolContext& context = store.member().server->protocols();
   store.transact(fill(kLargeKeys, kLargeBytes, 'a'));
   for (unsigned turns = 0; turns < 24; ++turns) {
     // Others read as much: some turns of the loop come between two pages.

@@ -96,7 +96,7 @@ TEST_CASE_METHOD(LockStore, "who goes away while it waits leaves nothing in the 
     for (int turns = GENERATE(0, 1, 2, 5); turns > 0; --turns) cluster.run_for(milliseconds(1));
     waits.drop();
   }
-  REQUIRE(cluster.run_until([&] { return member().server->context().detached.empty(); }));
+  REQUIRE(cluster.run_until([&] { return member().server->protocols().detached.empty(); }));
   CHECK(has_keys("l", "l/1="));
 }
 
@@ -112,7 +112,7 @@ TEST_CASE_METHOD(LockStore, "a client that lost its connection goes on with the 
   Locking again(cluster.follower(), kLock, lock_request("l", 2));
   REQUIRE(cluster.run_until([&] { return get(range_request("l/2")).kvs(0).version() == 2; }));
   lost.drop();
-  REQUIRE(cluster.run_until([&] { return cluster.leader().server->context().detached.empty(); }));
+  REQUIRE(cluster.run_until([&] { return cluster.leader().server->protocols().detached.empty(); }));
   CHECK(get(range_request("l/2")).kvs(0).create_revision() == created);
   unlock("l/1");
   CHECK(again.answer().key() == "l/2");
@@ -125,7 +125,7 @@ TEST_CASE_METHOD(LockStore, "a holder that asks again and goes away still holds 
   Locking again(member(), kLock, lock_request("l", 1));
   for (int turns = GENERATE(0, 1, 2, 5); turns > 0; --turns) cluster.run_for(milliseconds(1));
   again.drop();
-  REQUIRE(cluster.run_until([&] { return member().server->context().detached.empty(); }));
+  REQUIRE(cluster.run_until([&] { return member().server->protocols().detached.empty(); }));
   CHECK(keys("l") == "l/1=");
 }
 

@@ -342,9 +342,9 @@ TEST_CASE("a connection has a bounded number of watches") {
                 "etcdserver: a connection can have at most 10000 open watches; cancel some, or open another "
                 "connection");
   CHECK_FALSE(watches.stream.answers[limits::kMaxWatchesPerConnection - 1].canceled());
-  CHECK(store.member().server->context().watches.size() == 1);
+  CHECK(store.member().server->context().watches.connections() == 1);
   watches.stream.drop();
-  CHECK(store.member().server->context().watches.empty());
+  CHECK(store.member().server->context().watches.connections() == 0);
 }
 
 TEST_CASE("watches go on when no more requests come, and the stream ends with the last of them") {

@@ -16,7 +16,7 @@ struct Audited : RightsWalk {
   static rpc::CallOptions options_at(Member& member, const std::string& token) {
     rpc::ServiceContext& context = member.server->context();
     rpc::CallOptions options;
-    options.caller = context.gate.with_token(context.admit({"client:1"}), token);
+    options.caller = context.gate.with_token(context.protocols.admit({"client:1"}), token);
     return options;
   }
 

@@ -97,7 +97,7 @@ TEST_CASE("health checks are counted by what they answered") {
 
 TEST_CASE("a call over gRPC is counted by its method and code, also if its caller has gone") {
   Scraped scraped;
-  rpc::ServiceContext& context = scraped.member.server->context();
+  rpc::ProtocolContext& context = scraped.member.server->protocols();
   const rpc::etcd::Method& method = *rpc::etcd::find_method("/etcdserverpb.KV/Range");
   {
     rpc::etcd::CountedCall call(context, method);

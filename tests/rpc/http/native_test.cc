@@ -28,7 +28,7 @@ struct Answered {
 /// A transport without a socket, which passes the requests of a kj::HttpClient to a member's routes.
 class DirectChannel final : public kj::HttpService, private rpc::http::Channel {
  public:
-  DirectChannel(Cluster& cluster, rpc::ServiceContext& context)
+  DirectChannel(Cluster& cluster, rpc::ProtocolContext& context)
       : rpc::http::Channel(cluster.loop.timer(), {}), routes_(context, {}, context.admit({"127.0.0.1:1"})) {}
 
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& /*headers*/,
@@ -66,7 +66,7 @@ class DirectChannel final : public kj::HttpService, private rpc::http::Channel {
 class Http {
  public:
   explicit Http(Cluster& cluster, Member& member)
-      : cluster_(cluster), channel_(cluster, member.server->context()) {}
+      : cluster_(cluster), channel_(cluster, member.server->protocols()) {}
 
   kj::Promise<kj::HttpClient::Response> send(kj::HttpMethod verb, const std::string& path,
                                              const std::string& body) {

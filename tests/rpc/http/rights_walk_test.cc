@@ -446,7 +446,7 @@ TEST_CASE("every method of the call layer admits who has the right, and nobody e
     walk.check(name, one.second, [&](const std::string& token) {
       rpc::CallSequence calls(context);
       rpc::CallOptions options;
-      options.caller = context.gate.with_token(context.admit({"client:1"}), token);
+      options.caller = context.gate.with_token(context.protocols.admit({"client:1"}), token);
       std::string verdict;
       calls.ask(one.first, options, [&](const Result<rpc::Answer>& answer) {
         verdict = answer ? kAdmitted : RightsWalk::verdict_of(answer.error().code);

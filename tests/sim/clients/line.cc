@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "rpc/stages/request_level.h"
+#include "rpc/methods.h"
 #include "tests/sim/service.h"
 
 namespace holdfast::sim {
