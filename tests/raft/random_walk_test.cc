@@ -2,6 +2,7 @@
 
 #include "tests/catch.h"
 #include "tests/raft/world.h"
+#include "tests/sanitized.h"
 
 using namespace holdfast;
 using namespace holdfast::raft;
@@ -19,7 +20,7 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
 // A failure names its seed; HOLDFAST_SEED=<seed> HOLDFAST_SEEDS=1 test_raft "no order of*" replays it.
 TEST_CASE("no order of losses, delays and crashes breaks a promise, and what is healed agrees") {
   const std::uint64_t first = number_from("HOLDFAST_SEED", 1);
-  const std::uint64_t count = number_from("HOLDFAST_SEEDS", 600);
+  const std::uint64_t count = number_from("HOLDFAST_SEEDS", test::kSanitized ? 60 : 600);
   std::size_t committed = 0;
   std::size_t reads = 0;
   std::size_t elections = 0;

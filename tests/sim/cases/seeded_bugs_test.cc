@@ -52,7 +52,8 @@ std::map<std::string, std::uint64_t> pinned_seeds() {
   return seeds;
 }
 
-TEST_CASE("every seeded bug is found") {
+// Hidden from the label `sim`. CMakeLists.txt runs it under the label `seeded_bugs`.
+TEST_CASE("every seeded bug is found", "[.]") {
   const auto pinned = pinned_seeds();
   INFO("tests/sim/pin-seeds updates the pinned seeds");
   CHECK(pinned.size() == seeded_bugs().size());

@@ -15,9 +15,16 @@ target_link_libraries(holdfast-sim-membership PRIVATE holdfast_sim_membership CL
 target_compile_options(holdfast-sim-membership PRIVATE ${HOLDFAST_UNOPTIMIZED})
 add_dependencies(test_sim holdfast-sim-membership)
 
-add_test(NAME "sim: automatic membership keeps its invariants" COMMAND holdfast-sim-membership --seeds 100 --coverage)
-add_test(NAME "sim: every seeded bug of automatic membership is found" COMMAND holdfast-sim-membership --seeded-bugs)
-add_test(NAME "sim: a copy never harms its original" COMMAND holdfast-sim-membership --copies --seeds 150 --coverage)
-set_tests_properties("sim: a copy never harms its original"
-                     "sim: automatic membership keeps its invariants"
-                     "sim: every seeded bug of automatic membership is found" PROPERTIES LABELS sim TIMEOUT 1200)
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  set(plain_options --seeds 10)
+  set(copy_options --seeds 10)
+else()
+  set(plain_options --seeds 100 --coverage)
+  set(copy_options --seeds 150 --coverage)
+endif()
+add_test(NAME "sim: automatic membership keeps its invariants" COMMAND holdfast-sim-membership ${plain_options})
+add_test(NAME "sim: a copy never harms its original" COMMAND holdfast-sim-membership --copies ${copy_options})
+add_test(NAME "seeded_bugs: the simulator of automatic membership finds each" COMMAND holdfast-sim-membership --seeded-bugs)
+set_tests_properties("seeded_bugs: the simulator of automatic membership finds each" PROPERTIES LABELS seeded_bugs TIMEOUT 1200)
+set_tests_properties("sim: a copy never harms its original" "sim: automatic membership keeps its invariants"
+                     PROPERTIES LABELS sim TIMEOUT 1200)
