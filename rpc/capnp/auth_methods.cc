@@ -18,11 +18,7 @@ struct AnsweredWithToken {
   }
 };
 
-struct LogInMethod : AnsweredWithToken {
-  using Params = Auth::LogInParams;
-  using Results = Auth::LogInResults;
-  using Request = LogIn;
-
+struct LogInMethod : Translation<&Auth::Client::logInRequest, LogIn, AnsweredWithToken> {
   static LogIn read(Params::Reader in) {
     return {string_of(in.getUser()), string_of(in.getPassword()), in.getReuse(), in.getSerializable()};
   }
@@ -34,20 +30,12 @@ struct LogInMethod : AnsweredWithToken {
   }
 };
 
-struct LogOutMethod : AnsweredWithRevision {
-  using Params = Auth::LogOutParams;
-  using Results = Auth::LogOutResults;
-  using Request = LogOut;
-
+struct LogOutMethod : Translation<&Auth::Client::logOutRequest, LogOut> {
   static LogOut read(Params::Reader) { return {}; }
   static void write(const LogOut&, Params::Builder) {}
 };
 
-struct IssueTokenMethod : AnsweredWithToken {
-  using Params = Auth::IssueTokenParams;
-  using Results = Auth::IssueTokenResults;
-  using Request = IssueToken;
-
+struct IssueTokenMethod : Translation<&Auth::Client::issueTokenRequest, IssueToken, AnsweredWithToken> {
   static IssueToken read(Params::Reader in) { return {string_of(in.getUser()), time_of(in.getTtlMs())}; }
   static void write(const IssueToken& asked, Params::Builder out) {
     out.setUser(as_text(asked.user));
@@ -55,11 +43,7 @@ struct IssueTokenMethod : AnsweredWithToken {
   }
 };
 
-struct ChangeAuthMethod : AnsweredWithRevision {
-  using Params = Auth::ChangeParams;
-  using Results = Auth::ChangeResults;
-  using Request = ChangeAuth;
-
+struct ChangeAuthMethod : Translation<&Auth::Client::changeRequest, ChangeAuth> {
   static Result<ChangeAuth> read(Params::Reader in) {
     // Before anything is allocated: a list of empty structs takes no room in a message.
     const std::size_t grants = std::size_t{in.getItems().size()} + in.getRights().size();
@@ -73,11 +57,7 @@ struct ChangeAuthMethod : AnsweredWithRevision {
   }
 };
 
-struct ShowAuthMethod {
-  using Params = Auth::ShowParams;
-  using Results = Auth::ShowResults;
-  using Request = ShowAuth;
-
+struct ShowAuthMethod : Translation<&Auth::Client::showRequest, ShowAuth> {
   static ShowAuth read(Params::Reader in) {
     return {read_enum<ShowAuth::Subject>(in.getSubject()), string_of(in.getName()), {}, in.getSerializable()};
   }
@@ -90,11 +70,7 @@ struct ShowAuthMethod {
   static AuthView parse(Auth::View::Reader ok) { return read_auth_view<AuthView, Right>(ok); }
 };
 
-struct CheckRightMethod {
-  using Params = Auth::CheckParams;
-  using Results = Auth::CheckResults;
-  using Request = CheckRight;
-
+struct CheckRightMethod : Translation<&Auth::Client::checkRequest, CheckRight> {
   static CheckRight read(Params::Reader in) { return {string_of(in.getUser()), read_right(in.getRight())}; }
   static void write(const CheckRight& asked, Params::Builder out) {
     out.setUser(as_text(asked.user));
@@ -107,11 +83,7 @@ struct CheckRightMethod {
   static RightVerdict parse(Auth::Verdict::Reader ok) { return {ok.getAllowed(), string_of(ok.getReason())}; }
 };
 
-struct ListTokensMethod {
-  using Params = Auth::ListTokensParams;
-  using Results = Auth::ListTokensResults;
-  using Request = ListTokens;
-
+struct ListTokensMethod : Translation<&Auth::Client::listTokensRequest, ListTokens> {
   static ListTokens read(Params::Reader in) { return {string_of(in.getUser())}; }
   static void write(const ListTokens& asked, Params::Builder out) { out.setUser(as_text(asked.user)); }
   static void fill(const TokenList& list, Auth::TokenList::Builder ok) {
@@ -133,11 +105,7 @@ struct ListTokensMethod {
   }
 };
 
-struct RevokeTokenMethod : AnsweredWithRevision {
-  using Params = Auth::RevokeTokenParams;
-  using Results = Auth::RevokeTokenResults;
-  using Request = state::RevokeToken;
-
+struct RevokeTokenMethod : Translation<&Auth::Client::revokeTokenRequest, state::RevokeToken> {
   static Request read(Params::Reader in) { return {string_of(in.getUser()), string_of(in.getId())}; }
   static void write(const Request& asked, Params::Builder out) {
     out.setUser(as_text(asked.user));
@@ -145,11 +113,7 @@ struct RevokeTokenMethod : AnsweredWithRevision {
   }
 };
 
-struct ChangePasswordMethod : AnsweredWithRevision {
-  using Params = Auth::ChangePasswordParams;
-  using Results = Auth::ChangePasswordResults;
-  using Request = ChangePassword;
-
+struct ChangePasswordMethod : Translation<&Auth::Client::changePasswordRequest, ChangePassword> {
   static ChangePassword read(Params::Reader in) {
     return {string_of(in.getUser()), string_of(in.getCurrentPassword()), string_of(in.getNewPassword())};
   }

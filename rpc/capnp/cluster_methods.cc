@@ -154,11 +154,7 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
 
 using Cluster = schema::Cluster;
 
-struct SelfMethod {
-  using Params = Cluster::SelfParams;
-  using Results = Cluster::SelfResults;
-  using Request = OwnStatus;
-
+struct SelfMethod : Translation<&Cluster::Client::selfRequest, OwnStatus> {
   static OwnStatus read(Params::Reader) { return {}; }
   static void write(const OwnStatus&, Params::Builder) {}
   static void fill(const MemberStatus& status, Results::Builder out) {
@@ -167,11 +163,7 @@ struct SelfMethod {
   static MemberStatus parse(Results::Reader in) { return read_status(in.getMember()); }
 };
 
-struct StatusMethod {
-  using Params = Cluster::StatusParams;
-  using Results = Cluster::StatusResults;
-  using Request = ShowStatus;
-
+struct StatusMethod : Translation<&Cluster::Client::statusRequest, ShowStatus> {
   static ShowStatus read(Params::Reader) { return {}; }
   static void write(const ShowStatus&, Params::Builder) {}
   static void fill(const ClusterStatus& status, Results::Builder results) {
@@ -192,11 +184,7 @@ struct StatusMethod {
   }
 };
 
-struct RevisionMethod {
-  using Params = Cluster::RevisionParams;
-  using Results = Cluster::RevisionResults;
-  using Request = NewestRevision;
-
+struct RevisionMethod : Translation<&Cluster::Client::revisionRequest, NewestRevision> {
   static NewestRevision read(Params::Reader) { return {}; }
   static void write(const NewestRevision&, Params::Builder) {}
   static void fill(const Position& newest, schema::Done::Builder ok) {
@@ -212,11 +200,7 @@ static_assert(static_cast<int>(MemberRole::kVoter) == static_cast<int>(Cluster::
               static_cast<int>(MemberRole::kJoining) == static_cast<int>(Cluster::Part::JOINING) &&
               static_cast<int>(MemberRole::kLeaving) == static_cast<int>(Cluster::Part::LEAVING));
 
-struct MembersMethod {
-  using Params = Cluster::MembersParams;
-  using Results = Cluster::MembersResults;
-  using Request = ListMembers;
-
+struct MembersMethod : Translation<&Cluster::Client::membersRequest, ListMembers> {
   static ListMembers read(Params::Reader params) { return {params.getSerializable()}; }
   static void write(const ListMembers& request, Params::Builder params) {
     params.setSerializable(request.serializable);
@@ -283,11 +267,7 @@ struct AnsweredWithMember {
   }
 };
 
-struct AddMemberMethod : AnsweredWithMember {
-  using Params = Cluster::AddMemberParams;
-  using Results = Cluster::AddMemberResults;
-  using Request = AddMember;
-
+struct AddMemberMethod : Translation<&Cluster::Client::addMemberRequest, AddMember, AnsweredWithMember> {
   static AddMember read(Params::Reader params) {
     return {string_of(params.getName()), string_of(params.getPeerAddress()), params.getVoter()};
   }
@@ -298,37 +278,21 @@ struct AddMemberMethod : AnsweredWithMember {
   }
 };
 
-struct ResizeMethod : AnsweredWithMember {
-  using Params = Cluster::ResizeParams;
-  using Results = Cluster::ResizeResults;
-  using Request = ResizeCluster;
-
+struct ResizeMethod : Translation<&Cluster::Client::resizeRequest, ResizeCluster, AnsweredWithMember> {
   static ResizeCluster read(Params::Reader params) { return {params.getSize()}; }
   static void write(const ResizeCluster& resize, Params::Builder params) { params.setSize(resize.size); }
 };
 
 /// Of methods that take a member's name alone.
-template <typename ParamsType, typename RequestType>
-struct Named {
-  using Params = ParamsType;
-  using Request = RequestType;
-  static Request read(typename Params::Reader params) { return {string_of(params.getName())}; }
-  static void write(const Request& request, typename Params::Builder params) {
-    params.setName(as_text(request.name));
-  }
+template <auto kSchemaMethod, typename Asked>
+struct Named : Translation<kSchemaMethod, Asked, AnsweredWithMember> {
+  static Asked read(auto params) { return {string_of(params.getName())}; }
+  static void write(const Asked& request, auto params) { params.setName(as_text(request.name)); }
 };
-struct PromoteMethod : AnsweredWithMember, Named<Cluster::PromoteParams, PromoteMember> {
-  using Results = Cluster::PromoteResults;
-};
-struct RemoveMethod : AnsweredWithMember, Named<Cluster::RemoveParams, RemoveMember> {
-  using Results = Cluster::RemoveResults;
-};
+using PromoteMethod = Named<&Cluster::Client::promoteRequest, PromoteMember>;
+using RemoveMethod = Named<&Cluster::Client::removeRequest, RemoveMember>;
 
-struct ReplaceMethod : AnsweredWithMember {
-  using Params = Cluster::ReplaceParams;
-  using Results = Cluster::ReplaceResults;
-  using Request = ReplaceMember;
-
+struct ReplaceMethod : Translation<&Cluster::Client::replaceRequest, ReplaceMember, AnsweredWithMember> {
   static ReplaceMember read(Params::Reader params) {
     return {string_of(params.getName()), string_of(params.getNewName())};
   }
@@ -338,8 +302,7 @@ struct ReplaceMethod : AnsweredWithMember {
   }
 };
 
-struct TransferMethod : Named<Cluster::TransferLeadershipParams, TransferLeadership> {
-  using Results = Cluster::TransferLeadershipResults;
+struct TransferMethod : Named<&Cluster::Client::transferLeadershipRequest, TransferLeadership> {
   static void fill(const LeadershipTransferred& done, Cluster::Transferred::Builder ok) {
     ok.setLeader(as_text(done.leader));
     ok.setTerm(done.term.value());
@@ -349,11 +312,7 @@ struct TransferMethod : Named<Cluster::TransferLeadershipParams, TransferLeaders
   }
 };
 
-struct UsageMethod {
-  using Params = Cluster::UsageParams;
-  using Results = Cluster::UsageResults;
-  using Request = ShowUsage;
-
+struct UsageMethod : Translation<&Cluster::Client::usageRequest, ShowUsage> {
   static ShowUsage read(Params::Reader in) { return {string_of(in.getPrefix()), in.getLimit()}; }
   static void write(const ShowUsage& asked, Params::Builder out) {
     out.setPrefix(as_data(asked.prefix));
@@ -363,22 +322,14 @@ struct UsageMethod {
   static Usage parse(Cluster::Usage::Reader ok) { return read_usage<Usage>(ok); }
 };
 
-struct WhoAmIMethod {
-  using Params = Cluster::WhoAmIParams;
-  using Results = Cluster::WhoAmIResults;
-  using Request = ShowCaller;
-
+struct WhoAmIMethod : Translation<&Cluster::Client::whoAmIRequest, ShowCaller> {
   static ShowCaller read(Params::Reader) { return {}; }
   static void write(const ShowCaller&, Params::Builder) {}
   static void fill(const Caller& caller, Results::Builder out) { out.setAddress(as_text(caller.address)); }
   static Caller parse(Results::Reader in) { return {string_of(in.getAddress())}; }
 };
 
-struct EndpointsMethod {
-  using Params = Cluster::EndpointsParams;
-  using Results = Cluster::EndpointsResults;
-  using Request = AwaitEndpoints;
-
+struct EndpointsMethod : Translation<&Cluster::Client::endpointsRequest, AwaitEndpoints> {
   // No cluster has so many: a caller that says so is told what there is.
   static constexpr unsigned kMostEndpoints = 256;
 

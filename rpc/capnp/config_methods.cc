@@ -17,11 +17,7 @@ std::optional<Revision> read_condition(bool conditional, std::uint64_t expected)
   return conditional ? std::optional<Revision>(Revision(expected)) : std::nullopt;
 }
 
-struct PutMethod : AnsweredWithRevision {
-  using Params = Config::PutParams;
-  using Results = Config::PutResults;
-  using Request = config::Put;
-
+struct PutMethod : Translation<&Config::Client::putRequest, config::Put> {
   static config::Put read(Params::Reader params) {
     const auto put = params.getPut();
     return {string_of(put.getKey()), Blob(view_of(put.getValue())), LeaseId(put.getLease()),
@@ -37,11 +33,7 @@ struct PutMethod : AnsweredWithRevision {
   }
 };
 
-struct DeleteMethod {
-  using Params = Config::DeleteParams;
-  using Results = Config::DeleteResults;
-  using Request = DeleteRange;
-
+struct DeleteMethod : Translation<&Config::Client::deleteRequest, DeleteRange> {
   static DeleteRange read(Params::Reader params) {
     const auto in = params.getDelete();
     return {{read_range(in.getRange()), read_condition(in.getConditional(), in.getExpected()), std::nullopt,
@@ -64,11 +56,7 @@ struct DeleteMethod {
   }
 };
 
-struct GetMethod {
-  using Params = Config::GetParams;
-  using Results = Config::GetResults;
-  using Request = GetRange;
-
+struct GetMethod : Translation<&Config::Client::getRequest, GetRange> {
   static GetRange read(Params::Reader params) { return read_get(params.getGet()); }
   static void write(const GetRange& get, Params::Builder params) { write_get(get, params.initGet()); }
   static std::size_t words(const RangePage& page) { return words_of(page); }
@@ -76,22 +64,14 @@ struct GetMethod {
   static RangePage parse(Config::Range::Reader ok) { return read_page(ok); }
 };
 
-struct CompactMethod : AnsweredWithRevision {
-  using Params = Config::CompactParams;
-  using Results = Config::CompactResults;
-  using Request = Compact;
-
+struct CompactMethod : Translation<&Config::Client::compactRequest, Compact> {
   static Compact read(Params::Reader params) { return {Revision(params.getFirstRevision())}; }
   static void write(const Compact& request, Params::Builder params) {
     params.setFirstRevision(request.first.value());
   }
 };
 
-struct TransactMethod {
-  using Params = Config::TransactParams;
-  using Results = Config::TransactResults;
-  using Request = Transact;
-
+struct TransactMethod : Translation<&Config::Client::transactRequest, Transact> {
   static Result<Transact> read(Params::Reader params) { return read_transact(params.getTransaction()); }
   static void write(const Transact& request, Params::Builder params) {
     write_transact(request, params.initTransaction());
@@ -103,11 +83,7 @@ struct TransactMethod {
   static TransactionAnswer parse(Config::Transacted::Reader ok) { return read_transacted(ok); }
 };
 
-struct ChangesMethod {
-  using Params = Config::ChangesParams;
-  using Results = Config::ChangesResults;
-  using Request = ListChanges;
-
+struct ChangesMethod : Translation<&Config::Client::changesRequest, ListChanges> {
   static ListChanges read(Params::Reader params) {
     return {read_range(params.getRange()), Revision(params.getBefore()), params.getLimit(),
             string_of(params.getAfter()), params.getSerializable()};
@@ -139,11 +115,7 @@ struct ChangesMethod {
   }
 };
 
-struct RevisionAtMethod : AnsweredWithRevision {
-  using Params = Config::RevisionAtParams;
-  using Results = Config::RevisionAtResults;
-  using Request = FindRevision;
-
+struct RevisionAtMethod : Translation<&Config::Client::revisionAtRequest, FindRevision> {
   static FindRevision read(Params::Reader params) { return {time_of(params.getTimeMs())}; }
   static void write(const FindRevision& request, Params::Builder params) {
     params.setTimeMs(count_of(request.time));
@@ -173,11 +145,7 @@ struct AnsweredWithListing {
   }
 };
 
-struct BrowseMethod : AnsweredWithListing {
-  using Params = Config::BrowseParams;
-  using Results = Config::BrowseResults;
-  using Request = BrowseKeys;
-
+struct BrowseMethod : Translation<&Config::Client::browseRequest, BrowseKeys, AnsweredWithListing> {
   static BrowseKeys read(Params::Reader params) {
     return {string_of(params.getPrefix()), string_of(params.getSeparator()), params.getSerializable()};
   }
@@ -188,11 +156,7 @@ struct BrowseMethod : AnsweredWithListing {
   }
 };
 
-struct SearchMethod : AnsweredWithListing {
-  using Params = Config::SearchParams;
-  using Results = Config::SearchResults;
-  using Request = SearchKeys;
-
+struct SearchMethod : Translation<&Config::Client::searchRequest, SearchKeys, AnsweredWithListing> {
   static SearchKeys read(Params::Reader params) {
     return {string_of(params.getPrefix()), string_of(params.getText()), params.getIgnoreCase(),
             params.getSerializable()};

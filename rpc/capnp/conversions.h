@@ -4,19 +4,10 @@
 #include "config/config_table.h"
 #include "registry/registry_table.h"
 #include "schema/api.capnp.h"
-#include "state/reply.h"
 
 /// Structs of the wire to what the machine holds, and back, for what several methods share. Nothing is
 /// checked here: state/validate.h does that.
 namespace holdfast::rpc {
-
-/// For methods that have nothing more to say than the revision they left.
-struct AnsweredWithRevision {
-  static void fill(const state::Done& done, schema::Done::Builder ok) {
-    ok.setRevision(done.revision.value());
-  }
-  static state::Done parse(schema::Done::Reader ok) { return {Revision(ok.getRevision())}; }
-};
 
 config::KeyRange read_range(schema::Config::Range0::Reader range);
 void write_range(const config::KeyRange& range, schema::Config::Range0::Builder out);

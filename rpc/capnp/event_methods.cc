@@ -7,11 +7,7 @@ namespace {
 
 using Events = schema::Events;
 
-struct ListEventsMethod {
-  using Params = Events::ListParams;
-  using Results = Events::ListResults;
-  using Request = ListEvents;
-
+struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> {
   static ListEvents read(Params::Reader params) {
     const auto in = params.getFilter();
     EventFilter filter{{},
@@ -83,11 +79,7 @@ struct ListEventsMethod {
   }
 };
 
-struct ListLossesMethod {
-  using Params = Events::LossesParams;
-  using Results = Events::LossesResults;
-  using Request = ListLosses;
-
+struct ListLossesMethod : Translation<&Events::Client::lossesRequest, ListLosses> {
   static ListLosses read(Params::Reader params) { return {params.getSerializable()}; }
   static void write(const ListLosses& request, Params::Builder params) {
     params.setSerializable(request.serializable);

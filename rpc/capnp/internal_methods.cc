@@ -5,11 +5,7 @@ namespace holdfast::rpc {
 
 namespace {
 
-struct LeaseIdsMethod {
-  using Params = schema::Internal::LeaseIdsParams;
-  using Results = schema::Internal::LeaseIdsResults;
-  using Request = ListLeaseIds;
-
+struct LeaseIdsMethod : Translation<&schema::Internal::Client::leaseIdsRequest, ListLeaseIds> {
   static ListLeaseIds read(Params::Reader) { return {}; }
   static void write(const ListLeaseIds&, Params::Builder) {}
   static void fill(const LeaseIds& ids, schema::Internal::LeaseIds::Builder ok) {
@@ -24,21 +20,18 @@ struct LeaseIdsMethod {
 };
 
 /// Carries an operation and its reply in the encodings of the log.
-template <typename Operation, typename ParamsType, typename ResultsType>
-struct OperationMethod {
-  using Params = ParamsType;
-  using Results = ResultsType;
-  using Request = Operation;
+template <auto kSchemaMethod, typename Operation>
+struct OperationMethod : Translation<kSchemaMethod, Operation> {
   using Reply = ResponseOf<Operation>;
 
-  static Result<Operation> read(typename Params::Reader params) {
+  static Result<Operation> read(auto params) {
     Result<state::Command> command = state::decode(Blob(view_of(params.getCommand())));
     Operation* const operation = command ? std::get_if<Operation>(&command->operation) : nullptr;
     if (operation == nullptr) return fail(Errc::kInvalidArgument, "the forwarded operation cannot be read");
     return std::move(*operation);
   }
   /// Encoding cannot fail, because a request is validated before it is forwarded.
-  static void write(const Operation& operation, typename Params::Builder params) {
+  static void write(const Operation& operation, auto params) {
     if (const Result<Blob> command = state::encode(state::Command{{}, {}, operation}))
       params.setCommand(as_data(command->view()));
   }
@@ -53,10 +46,7 @@ struct OperationMethod {
   }
 };
 
-struct RunProbeMethod {
-  using Params = schema::Internal::RunProbeParams;
-  using Results = schema::Internal::RunProbeResults;
-  using Request = RunProbe;
+struct RunProbeMethod : Translation<&schema::Internal::Client::runProbeRequest, RunProbe> {
   using Kind = ProbeOutcome::Kind;
   using WireKind = schema::Internal::ProbeOutcome::Kind;
 
@@ -109,11 +99,9 @@ struct RunProbeMethod {
 
 std::vector<ApiMethod> internal_methods() {
   using schema::Internal;
-  using ChangeCatalog =
-      OperationMethod<state::ChangeCatalog, Internal::ChangeCatalogParams, Internal::ChangeCatalogResults>;
-  using CreateSession =
-      OperationMethod<state::CreateSession, Internal::CreateSessionParams, Internal::CreateSessionResults>;
-  using EditKeys = OperationMethod<state::EditKeys, Internal::EditKeysParams, Internal::EditKeysResults>;
+  using ChangeCatalog = OperationMethod<&Internal::Client::changeCatalogRequest, state::ChangeCatalog>;
+  using CreateSession = OperationMethod<&Internal::Client::createSessionRequest, state::CreateSession>;
+  using EditKeys = OperationMethod<&Internal::Client::editKeysRequest, state::EditKeys>;
   return {api_method<Internal, LeaseIdsMethod>("leaseIds"),
           api_method<Internal, ChangeCatalog>("changeCatalog"),
           api_method<Internal, CreateSession>("createSession"), api_method<Internal, EditKeys>("editKeys"),

@@ -8,11 +8,7 @@ namespace {
 
 using Leases = schema::Leases;
 
-struct GrantMethod {
-  using Params = Leases::GrantParams;
-  using Results = Leases::GrantResults;
-  using Request = state::GrantLease;
-
+struct GrantMethod : Translation<&Leases::Client::grantRequest, state::GrantLease> {
   static state::GrantLease read(Params::Reader params) {
     return {time_of(params.getTtlMs()), LeaseId(params.getLease())};
   }
@@ -30,22 +26,14 @@ struct GrantMethod {
   }
 };
 
-struct RevokeMethod : AnsweredWithRevision {
-  using Params = Leases::RevokeParams;
-  using Results = Leases::RevokeResults;
-  using Request = state::RevokeLease;
-
+struct RevokeMethod : Translation<&Leases::Client::revokeRequest, state::RevokeLease> {
   static state::RevokeLease read(Params::Reader params) { return {LeaseId(params.getLease())}; }
   static void write(const state::RevokeLease& revoke, Params::Builder params) {
     params.setLease(revoke.lease.value());
   }
 };
 
-struct KeepAliveMethod {
-  using Params = Leases::KeepAliveParams;
-  using Results = Leases::KeepAliveResults;
-  using Request = KeepAlive;
-
+struct KeepAliveMethod : Translation<&Leases::Client::keepAliveRequest, KeepAlive> {
   static Result<KeepAlive> read(Params::Reader params) {
     // A list of empty structs can claim any length without taking space.
     if (auto few =
@@ -96,11 +84,7 @@ struct KeepAliveMethod {
   }
 };
 
-struct ShowLeaseMethod {
-  using Params = Leases::ShowParams;
-  using Results = Leases::ShowResults;
-  using Request = ShowLease;
-
+struct ShowLeaseMethod : Translation<&Leases::Client::showRequest, ShowLease> {
   static ShowLease read(Params::Reader params) {
     return {LeaseId(params.getLease()), {}, params.getSerializable()};
   }
@@ -112,11 +96,7 @@ struct ShowLeaseMethod {
   static LeaseDetails parse(Leases::Lease::Reader ok) { return read_lease<LeaseDetails>(ok); }
 };
 
-struct ListMethod {
-  using Params = Leases::ListParams;
-  using Results = Leases::ListResults;
-  using Request = ListLeases;
-
+struct ListMethod : Translation<&Leases::Client::listRequest, ListLeases> {
   static ListLeases read(Params::Reader params) { return {{}, params.getSerializable()}; }
   static void write(const ListLeases& list, Params::Builder params) {
     params.setSerializable(list.serializable);

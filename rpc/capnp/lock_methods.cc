@@ -19,11 +19,7 @@ struct AnsweredWithGrant {
   }
 };
 
-struct AcquireMethod : AnsweredWithGrant {
-  using Params = Locks::AcquireParams;
-  using Results = Locks::AcquireResults;
-  using Request = AcquireLock;
-
+struct AcquireMethod : Translation<&Locks::Client::acquireRequest, AcquireLock, AnsweredWithGrant> {
   static AcquireLock read(Params::Reader params) {
     return {read_lock_request<lock::Acquire>(params.getAcquire())};
   }
@@ -32,11 +28,7 @@ struct AcquireMethod : AnsweredWithGrant {
   }
 };
 
-struct EnqueueMethod : AnsweredWithGrant {
-  using Params = Locks::EnqueueParams;
-  using Results = Locks::EnqueueResults;
-  using Request = AcquireLock;
-
+struct EnqueueMethod : Translation<&Locks::Client::enqueueRequest, AcquireLock, AnsweredWithGrant> {
   static AcquireLock read(Params::Reader params) {
     return {.acquire = read_lock_request<lock::Acquire>(params.getAcquire()), .returns_when_queued = true};
   }
@@ -45,22 +37,14 @@ struct EnqueueMethod : AnsweredWithGrant {
   }
 };
 
-struct DowngradeMethod : AnsweredWithGrant {
-  using Params = Locks::DowngradeParams;
-  using Results = Locks::DowngradeResults;
-  using Request = DowngradeLock;
-
+struct DowngradeMethod : Translation<&Locks::Client::downgradeRequest, DowngradeLock, AnsweredWithGrant> {
   static Request read(Params::Reader params) { return {read_downgrade<lock::Downgrade>(params)}; }
   static void write(const Request& request, Params::Builder params) {
     write_downgrade(request.downgrade, params);
   }
 };
 
-struct CancelMethod : AnsweredWithRevision {
-  using Params = Locks::CancelParams;
-  using Results = Locks::CancelResults;
-  using Request = state::CancelAcquire;
-
+struct CancelMethod : Translation<&Locks::Client::cancelRequest, state::CancelAcquire> {
   static state::CancelAcquire read(Params::Reader params) {
     return {string_of(params.getLock()), LeaseId(params.getLease()), params.getAttempt(),
             params.getSequence()};
@@ -73,47 +57,27 @@ struct CancelMethod : AnsweredWithRevision {
   }
 };
 
-struct ReleaseMethod : AnsweredWithRevision {
-  using Params = Locks::ReleaseParams;
-  using Results = Locks::ReleaseResults;
-  using Request = state::ReleaseLock;
-
+struct ReleaseMethod : Translation<&Locks::Client::releaseRequest, state::ReleaseLock> {
   static Request read(Params::Reader params) { return read_succession<Request>(params); }
   static void write(const Request& release, Params::Builder params) { write_succession(release, params); }
 };
 
-struct ProclaimMethod : AnsweredWithRevision {
-  using Params = Locks::ProclaimParams;
-  using Results = Locks::ProclaimResults;
-  using Request = state::Proclaim;
-
+struct ProclaimMethod : Translation<&Locks::Client::proclaimRequest, state::Proclaim> {
   static Request read(Params::Reader params) { return read_proclamation<Request>(params); }
   static void write(const Request& proclaim, Params::Builder params) { write_proclamation(proclaim, params); }
 };
 
-struct AskToResignMethod : AnsweredWithRevision {
-  using Params = Locks::AskToResignParams;
-  using Results = Locks::AskToResignResults;
-  using Request = state::AskToResign;
-
+struct AskToResignMethod : Translation<&Locks::Client::askToResignRequest, state::AskToResign> {
   static Request read(Params::Reader params) { return read_succession<Request>(params); }
   static void write(const Request& ask, Params::Builder params) { write_succession(ask, params); }
 };
 
-struct UnlockMethod : AnsweredWithRevision {
-  using Params = Locks::UnlockParams;
-  using Results = Locks::UnlockResults;
-  using Request = lock::Unlock;
-
+struct UnlockMethod : Translation<&Locks::Client::unlockRequest, lock::Unlock> {
   static Request read(Params::Reader params) { return read_unlock<Request>(params); }
   static void write(const Request& unlock, Params::Builder params) { write_unlock(unlock, params); }
 };
 
-struct CheckLockMethod {
-  using Params = Locks::CheckParams;
-  using Results = Locks::CheckResults;
-  using Request = CheckLock;
-
+struct CheckLockMethod : Translation<&Locks::Client::checkRequest, CheckLock> {
   static CheckLock read(Params::Reader params) {
     return {string_of(params.getLock()), Token(params.getToken())};
   }
@@ -209,11 +173,7 @@ std::vector<LockDetails> read_locks(capnp::List<Locks::Lock>::Reader list) {
   return locks;
 }
 
-struct ShowLocksMethod {
-  using Params = Locks::ShowParams;
-  using Results = Locks::ShowResults;
-  using Request = ShowLocks;
-
+struct ShowLocksMethod : Translation<&Locks::Client::showRequest, ShowLocks> {
   static ShowLocks read(Params::Reader params) { return {string_of(params.getLock())}; }
   static void write(const ShowLocks& show, Params::Builder params) { params.setLock(as_text(show.lock)); }
   static void fill(const LockList& list, Locks::LockList::Builder ok) {
@@ -269,11 +229,7 @@ lock::Cycle read_cycle(Locks::Cycle::Reader in) {
   return cycle;
 }
 
-struct InspectLocksMethod {
-  using Params = Locks::InspectParams;
-  using Results = Locks::InspectResults;
-  using Request = InspectLocks;
-
+struct InspectLocksMethod : Translation<&Locks::Client::inspectRequest, InspectLocks> {
   static InspectLocks read(Params::Reader params) {
     return {string_of(params.getLock()),
             params.getHoldersOnly(),
@@ -310,11 +266,7 @@ struct InspectLocksMethod {
   }
 };
 
-struct HeldKeysMethod {
-  using Params = Locks::HeldKeysParams;
-  using Results = Locks::HeldKeysResults;
-  using Request = ListHeldKeys;
-
+struct HeldKeysMethod : Translation<&Locks::Client::heldKeysRequest, ListHeldKeys> {
   static ListHeldKeys read(Params::Reader params) {
     return {string_of(params.getPrefix()), params.getSerializable()};
   }

@@ -10,9 +10,27 @@
 /// Builds an ApiMethod from the few functions that differ between methods.
 namespace holdfast::rpc {
 
-/// `M` has, for one method:
-///   Params, Results                          of the schema
-///   Request                                  of the call layer
+/// The results of a method that returns only a revision.
+struct AnsweredWithRevision {
+  static void fill(const state::Done& done, schema::Done::Builder ok) {
+    ok.setRevision(done.revision.value());
+  }
+  static state::Done parse(schema::Done::Reader ok) { return {Revision(ok.getRevision())}; }
+};
+
+/// The base of a method's translation. `kSchemaMethod` is the generated function that creates its request.
+template <auto kSchemaMethod, typename RequestType, typename Answered = AnsweredWithRevision,
+          typename Function = decltype(kSchemaMethod)>
+struct Translation;
+template <auto kSchemaMethod, typename RequestType, typename Answered, typename Client, typename P,
+          typename R, typename Size>
+struct Translation<kSchemaMethod, RequestType, Answered, capnp::Request<P, R> (Client::*)(Size)> : Answered {
+  using Params = P;
+  using Results = R;
+  using Request = RequestType;
+};
+
+/// `M` is a Translation with these functions:
 ///   read(Params::Reader)                     -> Request, or Result<Request>
 ///   write(Request, Params::Builder)
 ///   fill(Answer, Builder), parse(Reader)     of the outcome's ok, or of results without an outcome
@@ -25,24 +43,15 @@ struct MethodCodec {
   using MethodRequest = typename M::Request;
   using Answered = ResponseOf<MethodRequest>;
 
-  static MethodRequest&& with_page(MethodRequest&& asked, [[maybe_unused]] typename Params::Reader params) {
+  static Result<Request> read(capnp::AnyPointer::Reader raw) {
+    const auto params = raw.getAs<Params>();
+    Result<MethodRequest> asked = M::read(params);
+    if (!asked) return fail(std::move(asked.error()));
     if constexpr (requires { params.getPage(); }) {
       if (params.hasPage())
-        asked.page = Page{string_of(params.getPage().getCursor()), params.getPage().getLimit()};
+        asked->page = Page{string_of(params.getPage().getCursor()), params.getPage().getLimit()};
     }
-    return std::move(asked);
-  }
-
-  static Result<Request> read(capnp::AnyPointer::Reader params) {
-    using Read = decltype(M::read(params.getAs<Params>()));
-    if constexpr (std::is_same_v<Read, Result<MethodRequest>>) {
-      Read asked = M::read(params.getAs<Params>());
-      if (!asked) return fail(std::move(asked.error()));
-      return Request(std::in_place_type<MethodRequest>, with_page(*std::move(asked), params.getAs<Params>()));
-    } else {
-      return Request(std::in_place_type<MethodRequest>,
-                     with_page(M::read(params.getAs<Params>()), params.getAs<Params>()));
-    }
+    return Result<Request>(tl::in_place, std::in_place_type<MethodRequest>, *std::move(asked));
   }
 
   static schema::Call::Reader call(capnp::AnyPointer::Reader params) {

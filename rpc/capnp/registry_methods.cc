@@ -38,11 +38,7 @@ void write_checks(const std::vector<registry::NamedCheck>& checks, Registry::Ins
   }
 }
 
-struct RegisterMethod : AnsweredWithRevision {
-  using Params = Registry::RegisterParams;
-  using Results = Registry::RegisterResults;
-  using Request = state::RegisterInstance;
-
+struct RegisterMethod : Translation<&Registry::Client::registerRequest, state::RegisterInstance> {
   static Result<Request> read(Params::Reader params) {
     if (auto few = check_counts(params.getInstance()); !few) return fail(few.error());
     if (auto few = state::check_count("the instance", params.getInstance().getPorts().size(), "named ports",
@@ -77,11 +73,7 @@ struct RegisterMethod : AnsweredWithRevision {
   }
 };
 
-struct DeregisterMethod : AnsweredWithRevision {
-  using Params = Registry::DeregisterParams;
-  using Results = Registry::DeregisterResults;
-  using Request = state::DeregisterInstance;
-
+struct DeregisterMethod : Translation<&Registry::Client::deregisterRequest, state::DeregisterInstance> {
   static Request read(Params::Reader params) {
     return {string_of(params.getService()), string_of(params.getId()), LeaseId(params.getLease()),
             params.getSequence()};
@@ -94,11 +86,7 @@ struct DeregisterMethod : AnsweredWithRevision {
   }
 };
 
-struct SetMaintenanceMethod : AnsweredWithRevision {
-  using Params = Registry::SetMaintenanceParams;
-  using Results = Registry::SetMaintenanceResults;
-  using Request = state::SetMaintenance;
-
+struct SetMaintenanceMethod : Translation<&Registry::Client::setMaintenanceRequest, state::SetMaintenance> {
   static Request read(Params::Reader params) {
     return {string_of(params.getService()), string_of(params.getId()), params.getMaintenance(),
             string_of(params.getReason())};
@@ -111,11 +99,7 @@ struct SetMaintenanceMethod : AnsweredWithRevision {
   }
 };
 
-struct MarkMethod : AnsweredWithRevision {
-  using Params = Registry::MarkParams;
-  using Results = Registry::MarkResults;
-  using Request = state::MarkInstance;
-
+struct MarkMethod : Translation<&Registry::Client::markRequest, state::MarkInstance> {
   static Request read(Params::Reader params) {
     return {string_of(params.getService()),
             string_of(params.getId()),
@@ -134,11 +118,7 @@ struct MarkMethod : AnsweredWithRevision {
   }
 };
 
-struct ServicesMethod {
-  using Params = Registry::ServicesParams;
-  using Results = Registry::ServicesResults;
-  using Request = ListServices;
-
+struct ServicesMethod : Translation<&Registry::Client::servicesRequest, ListServices> {
   static ListServices read(Params::Reader params) {
     return {params.getSerializable(), {}, string_of(params.getSearch())};
   }
@@ -171,11 +151,7 @@ struct ServicesMethod {
   }
 };
 
-struct ResolveMethod {
-  using Params = Registry::ResolveParams;
-  using Results = Registry::ResolveResults;
-  using Request = ResolveService;
-
+struct ResolveMethod : Translation<&Registry::Client::resolveRequest, ResolveService> {
   static Result<ResolveService> read(Params::Reader params) {
     const auto in = params.getFilter();
     if (auto few = check_counts(in); !few) return fail(few.error());

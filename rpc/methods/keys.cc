@@ -136,10 +136,6 @@ void FindRevision::start(node::Node& node, Pending pending) const {
   });
 }
 
-Result<void> DeleteRange::validate() const {
-  return state::OperationTraits<config::Delete>::validate(remove);
-}
-
 config::Delete DeleteRange::operation(const node::Node& node) const {
   config::Delete bounded = remove;
   const std::uint16_t level = node.machine().feature_level();

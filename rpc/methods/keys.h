@@ -112,7 +112,7 @@ struct DeleteRange {
       Declare<"delete_range", state::Deleted, level::kFirst, Limits::kOperation, Filter::kNone>;
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void add_uses(Uses& uses) const { state::OperationTraits<config::Delete>::add_uses(remove, uses); }
-  Result<void> validate() const;
+  Result<void> validate() const { return state::OperationTraits<config::Delete>::validate(remove); }
   config::Delete operation(const node::Node& node) const;
 };
 

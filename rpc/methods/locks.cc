@@ -101,10 +101,6 @@ bool is_new_claim_of_unlocked_lease(const state::Machine& machine, const lock::A
 
 }  // namespace
 
-Result<void> AcquireLock::validate() const {
-  return state::OperationTraits<lock::Acquire>::validate(acquire);
-}
-
 std::uint16_t AcquireLock::level_of_fields() const {
   // A leader may ignore these two terms, as start() does below their levels.
   lock::Acquire essential = acquire;
@@ -137,10 +133,6 @@ void AcquireLock::start(node::Node& node, Proposer& proposer, Duration within, P
         if (returns_when_queued) return end_with(outcome_of_enqueue(node.machine(), acquire), wanted);
         wait_in_queue(node, acquire, std::move(wanted));
       });
-}
-
-Result<void> DowngradeLock::validate() const {
-  return state::OperationTraits<lock::Downgrade>::validate(downgrade);
 }
 
 void DowngradeLock::start(Proposer& proposer, Duration within, Pending pending) const {

@@ -29,7 +29,7 @@ struct AcquireLock {
   void add_uses(Uses& uses) const { state::OperationTraits<lock::Acquire>::add_uses(acquire, uses); }
   std::uint16_t level_of_fields() const;
   void audit(AuditRecord& record) const { record.lease(acquire.lease); }
-  Result<void> validate() const;
+  Result<void> validate() const { return state::OperationTraits<lock::Acquire>::validate(acquire); }
   void start(node::Node& node, Proposer& proposer, Duration within, Pending pending) const;
 };
 
@@ -41,7 +41,7 @@ struct DowngradeLock {
       Declare<"downgrade_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone>;
   Route route() const { return Route::write(IfLost::kRepeat); }
   void add_uses(Uses& uses) const { state::OperationTraits<lock::Downgrade>::add_uses(downgrade, uses); }
-  Result<void> validate() const;
+  Result<void> validate() const { return state::OperationTraits<lock::Downgrade>::validate(downgrade); }
   void start(Proposer& proposer, Duration within, Pending pending) const;
 };
 
