@@ -8,6 +8,8 @@
 #include "net/alarm.h"
 #include "net/end_of_turn.h"
 #include "tests/net/loopback.h"
+#include "tests/sanitized.h"
+#include "tests/skip.h"
 
 namespace holdfast::net::test {
 namespace {
@@ -131,6 +133,7 @@ TEST_CASE("a stop that comes before the run ends it at once") {
 }
 
 TEST_CASE("KJ's executor reaches the loop from another thread") {
+  SKIP_UNLESS(!::holdfast::test::kSanitized, "ThreadSanitizer cannot see the futexes in KJ's library");
   EventLoop loop;
   const kj::Executor& executor = kj::getCurrentThreadExecutor();
   int answer = 0;
