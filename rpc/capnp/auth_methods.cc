@@ -20,13 +20,12 @@ struct AnsweredWithToken {
 
 struct LogInMethod : Translation<&Auth::Client::logInRequest, LogIn, AnsweredWithToken> {
   static LogIn read(Params::Reader in) {
-    return {string_of(in.getUser()), string_of(in.getPassword()), in.getReuse(), in.getSerializable()};
+    return {string_of(in.getUser()), string_of(in.getPassword()), in.getReuse()};
   }
   static void write(const LogIn& asked, Params::Builder out) {
     out.setUser(as_text(asked.user));
     out.setPassword(as_text(asked.password));
     out.setReuse(asked.reuse);
-    out.setSerializable(asked.serializable);
   }
 };
 
@@ -59,11 +58,10 @@ struct ChangeAuthMethod : Translation<&Auth::Client::changeRequest, ChangeAuth> 
 
 struct ShowAuthMethod : Translation<&Auth::Client::showRequest, ShowAuth> {
   static ShowAuth read(Params::Reader in) {
-    return {read_enum<ShowAuth::Subject>(in.getSubject()), string_of(in.getName()), {}, in.getSerializable()};
+    return {read_enum<ShowAuth::Subject>(in.getSubject()), string_of(in.getName())};
   }
   static void write(const ShowAuth& asked, Params::Builder out) {
     out.setSubject(static_cast<Auth::Subject>(asked.subject));
-    out.setSerializable(asked.serializable);
     out.setName(as_text(asked.name));
   }
   static void fill(const AuthView& view, Auth::View::Builder ok) { write_auth_view(view, ok); }

@@ -201,10 +201,8 @@ static_assert(static_cast<int>(MemberRole::kVoter) == static_cast<int>(Cluster::
               static_cast<int>(MemberRole::kLeaving) == static_cast<int>(Cluster::Part::LEAVING));
 
 struct MembersMethod : Translation<&Cluster::Client::membersRequest, ListMembers> {
-  static ListMembers read(Params::Reader params) { return {params.getSerializable()}; }
-  static void write(const ListMembers& request, Params::Builder params) {
-    params.setSerializable(request.serializable);
-  }
+  static ListMembers read(Params::Reader) { return {}; }
+  static void write(const ListMembers&, Params::Builder) {}
   static void fill(const MemberList& list, Cluster::MemberList::Builder ok) {
     ok.setClusterId(list.cluster.value());
     ok.setLeader(as_text(list.leader));

@@ -86,14 +86,13 @@ struct TransactMethod : Translation<&Config::Client::transactRequest, Transact> 
 struct ChangesMethod : Translation<&Config::Client::changesRequest, ListChanges> {
   static ListChanges read(Params::Reader params) {
     return {read_range(params.getRange()), Revision(params.getBefore()), params.getLimit(),
-            string_of(params.getAfter()), params.getSerializable()};
+            string_of(params.getAfter())};
   }
   static void write(const ListChanges& request, Params::Builder params) {
     write_range(request.range, params.initRange());
     params.setBefore(request.before.value());
     params.setLimit(request.limit);
     params.setAfter(as_data(request.after));
-    params.setSerializable(request.serializable);
   }
   static std::size_t words(const node::ChangesPage& page) {
     std::size_t bytes = 0;
@@ -147,25 +146,22 @@ struct AnsweredWithListing {
 
 struct BrowseMethod : Translation<&Config::Client::browseRequest, BrowseKeys, AnsweredWithListing> {
   static BrowseKeys read(Params::Reader params) {
-    return {string_of(params.getPrefix()), string_of(params.getSeparator()), params.getSerializable()};
+    return {string_of(params.getPrefix()), string_of(params.getSeparator())};
   }
   static void write(const BrowseKeys& request, Params::Builder params) {
     params.setPrefix(as_data(request.prefix));
     params.setSeparator(as_data(request.separator));
-    params.setSerializable(request.serializable);
   }
 };
 
 struct SearchMethod : Translation<&Config::Client::searchRequest, SearchKeys, AnsweredWithListing> {
   static SearchKeys read(Params::Reader params) {
-    return {string_of(params.getPrefix()), string_of(params.getText()), params.getIgnoreCase(),
-            params.getSerializable()};
+    return {string_of(params.getPrefix()), string_of(params.getText()), params.getIgnoreCase()};
   }
   static void write(const SearchKeys& request, Params::Builder params) {
     params.setPrefix(as_data(request.prefix));
     params.setText(as_data(request.text));
     params.setIgnoreCase(request.ignore_case);
-    params.setSerializable(request.serializable);
   }
 };
 

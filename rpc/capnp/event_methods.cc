@@ -18,7 +18,7 @@ struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> 
                        time_of(in.getSinceMs()),
                        time_of(in.getUntilMs())};
     for (const auto kind : in.getKinds()) filter.kinds.push_back(enum_of<EventKind>(kind));
-    return {std::move(filter), string_of(params.getAfter()), params.getSerializable()};
+    return {std::move(filter), string_of(params.getAfter())};
   }
   static void write(const ListEvents& request, Params::Builder params) {
     const EventFilter& filter = request.filter;
@@ -32,7 +32,6 @@ struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> 
     out.setSinceMs(count_of(filter.since));
     out.setUntilMs(count_of(filter.until));
     params.setAfter(as_text(request.after));
-    params.setSerializable(request.serializable);
   }
 
   static bool has_key(timeline::Type type) {
@@ -80,10 +79,8 @@ struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> 
 };
 
 struct ListLossesMethod : Translation<&Events::Client::lossesRequest, ListLosses> {
-  static ListLosses read(Params::Reader params) { return {params.getSerializable()}; }
-  static void write(const ListLosses& request, Params::Builder params) {
-    params.setSerializable(request.serializable);
-  }
+  static ListLosses read(Params::Reader) { return {}; }
+  static void write(const ListLosses&, Params::Builder) {}
   static void fill(const LossList& list, Events::LossList::Builder ok) {
     auto services = ok.initServices(static_cast<unsigned>(list.services.size()));
     for (unsigned i = 0; i < services.size(); ++i) {

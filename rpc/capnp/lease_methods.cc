@@ -85,22 +85,15 @@ struct KeepAliveMethod : Translation<&Leases::Client::keepAliveRequest, KeepAliv
 };
 
 struct ShowLeaseMethod : Translation<&Leases::Client::showRequest, ShowLease> {
-  static ShowLease read(Params::Reader params) {
-    return {LeaseId(params.getLease()), {}, params.getSerializable()};
-  }
-  static void write(const ShowLease& show, Params::Builder params) {
-    params.setLease(show.lease.value());
-    params.setSerializable(show.serializable);
-  }
+  static ShowLease read(Params::Reader params) { return {LeaseId(params.getLease())}; }
+  static void write(const ShowLease& show, Params::Builder params) { params.setLease(show.lease.value()); }
   static void fill(const LeaseDetails& lease, Leases::Lease::Builder ok) { write_lease(lease, ok); }
   static LeaseDetails parse(Leases::Lease::Reader ok) { return read_lease<LeaseDetails>(ok); }
 };
 
 struct ListMethod : Translation<&Leases::Client::listRequest, ListLeases> {
-  static ListLeases read(Params::Reader params) { return {{}, params.getSerializable()}; }
-  static void write(const ListLeases& list, Params::Builder params) {
-    params.setSerializable(list.serializable);
-  }
+  static ListLeases read(Params::Reader) { return {}; }
+  static void write(const ListLeases&, Params::Builder) {}
   static void fill(const LeaseList& list, Leases::LeaseList::Builder ok) {
     ok.setRevision(list.revision.value());
     auto leases = ok.initLeases(static_cast<unsigned>(list.leases.size()));

@@ -231,14 +231,8 @@ lock::Cycle read_cycle(Locks::Cycle::Reader in) {
 
 struct InspectLocksMethod : Translation<&Locks::Client::inspectRequest, InspectLocks> {
   static InspectLocks read(Params::Reader params) {
-    return {string_of(params.getLock()),
-            params.getHoldersOnly(),
-            params.getPast(),
-            params.getCycles(),
-            params.getSeen(),
-            time_of(params.getWaitMs()),
-            {},
-            params.getSerializable()};
+    return {string_of(params.getLock()), params.getHoldersOnly(), params.getPast(),
+            params.getCycles(),          params.getSeen(),        time_of(params.getWaitMs())};
   }
   static void write(const InspectLocks& inspect, Params::Builder params) {
     params.setLock(as_text(inspect.lock));
@@ -247,7 +241,6 @@ struct InspectLocksMethod : Translation<&Locks::Client::inspectRequest, InspectL
     params.setCycles(inspect.cycles);
     params.setSeen(inspect.seen);
     params.setWaitMs(count_of(inspect.wait));
-    params.setSerializable(inspect.serializable);
   }
   static void fill(const LockReport& report, Locks::Report::Builder ok) {
     ok.setRevision(report.revision.value());
@@ -267,12 +260,9 @@ struct InspectLocksMethod : Translation<&Locks::Client::inspectRequest, InspectL
 };
 
 struct HeldKeysMethod : Translation<&Locks::Client::heldKeysRequest, ListHeldKeys> {
-  static ListHeldKeys read(Params::Reader params) {
-    return {string_of(params.getPrefix()), params.getSerializable()};
-  }
+  static ListHeldKeys read(Params::Reader params) { return {string_of(params.getPrefix())}; }
   static void write(const ListHeldKeys& request, Params::Builder params) {
     params.setPrefix(as_data(request.prefix));
-    params.setSerializable(request.serializable);
   }
   static void fill(const HeldKeyList& list, Locks::HeldKeyList::Builder ok) {
     ok.setRevision(list.revision.value());

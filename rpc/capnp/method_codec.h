@@ -35,7 +35,7 @@ struct Translation<kSchemaMethod, RequestType, Answered, capnp::Request<P, R> (C
 ///   write(Request, Params::Builder)
 ///   fill(Answer, Builder), parse(Reader)     of the outcome's ok, or of results without an outcome
 ///   words(Answer)                            what a large answer takes; optional
-/// The fields `page` and `changedRevision` are translated here.
+/// The fields `serializable`, `page` and `changedRevision` are translated here.
 template <typename M>
 struct MethodCodec {
   using Params = typename M::Params;
@@ -47,6 +47,7 @@ struct MethodCodec {
     const auto params = raw.getAs<Params>();
     Result<MethodRequest> asked = M::read(params);
     if (!asked) return fail(std::move(asked.error()));
+    if constexpr (requires { params.getSerializable(); }) asked->serializable = params.getSerializable();
     if constexpr (requires { params.getPage(); }) {
       if (params.hasPage())
         asked->page = Page{string_of(params.getPage().getCursor()), params.getPage().getLimit()};
@@ -91,6 +92,7 @@ struct MethodCodec {
     if constexpr (requires { params.initCall(); }) write_options(options, params.initCall());
     const auto& asked = std::get<MethodRequest>(request);
     M::write(asked, params);
+    if constexpr (requires { params.setSerializable(true); }) params.setSerializable(asked.serializable);
     if constexpr (requires { params.initPage(); }) {
       if (!asked.page) return;
       params.initPage().setCursor(as_text(asked.page->cursor));

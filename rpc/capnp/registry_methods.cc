@@ -119,12 +119,9 @@ struct MarkMethod : Translation<&Registry::Client::markRequest, state::MarkInsta
 };
 
 struct ServicesMethod : Translation<&Registry::Client::servicesRequest, ListServices> {
-  static ListServices read(Params::Reader params) {
-    return {params.getSerializable(), {}, string_of(params.getSearch())};
-  }
+  static ListServices read(Params::Reader params) { return {.search = string_of(params.getSearch())}; }
   static void write(const ListServices& request, Params::Builder params) {
     params.setSearch(as_text(request.search));
-    params.setSerializable(request.serializable);
   }
   static void fill(const ServiceList& list, Registry::ServiceList::Builder ok) {
     ok.setRevision(list.revision.value());
@@ -159,15 +156,12 @@ struct ResolveMethod : Translation<&Registry::Client::resolveRequest, ResolveSer
         !few) {
       return fail(few.error());
     }
-    return ResolveService{string_of(params.getService()),
-                          read_filter<registry::Filter>(in),
-                          params.getSerializable(),
-                          {},
-                          params.getRoutable()};
+    return ResolveService{.service = string_of(params.getService()),
+                          .filter = read_filter<registry::Filter>(in),
+                          .routable = params.getRoutable()};
   }
   static void write(const ResolveService& request, Params::Builder params) {
     params.setService(as_text(request.service));
-    params.setSerializable(request.serializable);
     params.setRoutable(request.routable);
     write_filter(request.filter, params.initFilter());
   }

@@ -12,6 +12,7 @@
 #include "base/endpoint.h"
 #include "base/letter_case.h"
 #include "rpc/call_sequence.h"
+#include "rpc/protocol_context.h"
 
 namespace holdfast::rpc::dns {
 namespace {

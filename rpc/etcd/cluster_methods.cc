@@ -68,18 +68,12 @@ MemberEntry* find(MemberList& list, std::uint64_t id) {
 /// What a change comes to; none: it is as wanted already.
 using Wanted = std::optional<Request>;
 
-struct List {
-  using EtcdRequest = pb::MemberListRequest;
-  using Answered = pb::MemberListResponse;
-
+struct List : Messages<pb::MemberListRequest, pb::MemberListResponse> {
   static Outcome<Wanted> request(const EtcdRequest&, MemberList&) { return Wanted(); }
   static void write(const EtcdRequest&, const MemberChanged&, MemberList&, const Invocation&, Answered&) {}
 };
 
-struct Add {
-  using EtcdRequest = pb::MemberAddRequest;
-  using Answered = pb::MemberAddResponse;
-
+struct Add : Messages<pb::MemberAddRequest, pb::MemberAddResponse> {
   static Outcome<Wanted> request(const EtcdRequest& asked, MemberList&) {
     const std::string address = address_in(asked.peerurls());
     if (address.empty()) return refuse(refusals::kBadMemberUrls);
@@ -96,10 +90,7 @@ struct Add {
   }
 };
 
-struct Remove {
-  using EtcdRequest = pb::MemberRemoveRequest;
-  using Answered = pb::MemberRemoveResponse;
-
+struct Remove : Messages<pb::MemberRemoveRequest, pb::MemberRemoveResponse> {
   static Outcome<Wanted> request(const EtcdRequest& asked, MemberList& list) {
     const MemberEntry* const member = find(list, asked.id());
     if (!member) return refuse(refusals::kMemberNotFound);
@@ -112,10 +103,7 @@ struct Remove {
   }
 };
 
-struct Promote {
-  using EtcdRequest = pb::MemberPromoteRequest;
-  using Answered = pb::MemberPromoteResponse;
-
+struct Promote : Messages<pb::MemberPromoteRequest, pb::MemberPromoteResponse> {
   static Outcome<Wanted> request(const EtcdRequest& asked, MemberList& list) {
     const MemberEntry* const member = find(list, asked.id());
     if (!member) return refuse(refusals::kMemberNotFound);
@@ -129,10 +117,7 @@ struct Promote {
 };
 
 /// Members tell each other where they are.
-struct Update {
-  using EtcdRequest = pb::MemberUpdateRequest;
-  using Answered = pb::MemberUpdateResponse;
-
+struct Update : Messages<pb::MemberUpdateRequest, pb::MemberUpdateResponse> {
   static Outcome<Wanted> request(const EtcdRequest& asked, MemberList& list) {
     const MemberEntry* const member = find(list, asked.id());
     if (!member) return refuse(refusals::kMemberNotFound);

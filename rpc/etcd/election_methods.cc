@@ -168,10 +168,7 @@ Request if_elected(const api::LeaderKey& leader, state::Step step) {
   return request;
 }
 
-struct Proclaim {
-  using EtcdRequest = api::ProclaimRequest;
-  using Answered = api::ProclaimResponse;
-
+struct Proclaim : Messages<api::ProclaimRequest, api::ProclaimResponse> {
   static Outcome<Request> read(const EtcdRequest& asked) {
     if (!asked.has_leader()) return refuse(kNoLeaderKey);
     const LeaseId lease(static_cast<std::uint64_t>(asked.leader().lease()));
@@ -185,10 +182,7 @@ struct Proclaim {
 };
 
 /// One who does not lead has nothing to resign, which is no error.
-struct Resign {
-  using EtcdRequest = api::ResignRequest;
-  using Answered = api::ResignResponse;
-
+struct Resign : Messages<api::ResignRequest, api::ResignResponse> {
   static Outcome<Request> read(const EtcdRequest& asked) {
     if (!asked.has_leader()) return refuse(kNoLeaderKey);
     return if_elected(asked.leader(), state::DeleteStep{config::KeyRange::one(asked.leader().key())});
@@ -198,10 +192,7 @@ struct Resign {
   }
 };
 
-struct Leader {
-  using EtcdRequest = api::LeaderRequest;
-  using Answered = api::LeaderResponse;
-
+struct Leader : Messages<api::LeaderRequest, api::LeaderResponse> {
   static Outcome<Request> read(const EtcdRequest& asked) { return first_of(asked.name()); }
   static Status write(Answer& answer, const ProtocolContext& context, Answered& out) {
     const auto& page = std::get<RangePage>(answer);

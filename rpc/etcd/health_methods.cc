@@ -9,10 +9,7 @@ namespace health = ::grpc::health::v1;
 
 constexpr std::string_view kHealthService = "grpc.health.v1.Health";
 
-struct Check {
-  using EtcdRequest = health::HealthCheckRequest;
-  using Answered = health::HealthCheckResponse;
-
+struct Check : Messages<health::HealthCheckRequest, health::HealthCheckResponse> {
   /// The empty service stands for the whole server.
   static Outcome<Request> read(const EtcdRequest& asked) {
     if (!asked.service().empty()) return refuse(Status{Code::kNotFound, "unknown service"});

@@ -236,10 +236,7 @@ class CompactionCall final : public Work {
 using google::protobuf::Message;
 
 /// One key as it is.
-struct PlainGet {
-  using EtcdRequest = pb::RangeRequest;
-  using Answered = pb::RangeResponse;
-
+struct PlainGet : Messages<pb::RangeRequest, pb::RangeResponse> {
   static bool is(const EtcdRequest& asked) {
     return asked.range_end().empty() && asked.revision() <= 0 && asked.min_mod_revision() == 0 &&
            asked.max_mod_revision() == 0 && asked.min_create_revision() == 0 &&
@@ -262,10 +259,7 @@ struct PlainGet {
   }
 };
 
-struct PlainPut {
-  using EtcdRequest = pb::PutRequest;
-  using Answered = pb::PutResponse;
-
+struct PlainPut : Messages<pb::PutRequest, pb::PutResponse> {
   static bool is(const EtcdRequest& asked) {
     return !asked.prev_kv() && !asked.ignore_value() && !asked.ignore_lease();
   }
@@ -279,10 +273,7 @@ struct PlainPut {
   }
 };
 
-struct PlainDelete {
-  using EtcdRequest = pb::DeleteRangeRequest;
-  using Answered = pb::DeleteRangeResponse;
-
+struct PlainDelete : Messages<pb::DeleteRangeRequest, pb::DeleteRangeResponse> {
   /// The call layer refuses a range that ends before it begins, except in a transaction.
   static bool is(const EtcdRequest& asked) {
     const std::string& end = asked.range_end();

@@ -102,10 +102,7 @@ constexpr std::string_view kLeaseService = "etcdserverpb.Lease";
 LeaseId lease_of(std::int64_t id) { return LeaseId(static_cast<std::uint64_t>(id)); }
 std::int64_t number_of(LeaseId lease) { return static_cast<std::int64_t>(lease.value()); }
 
-struct Grant {
-  using EtcdRequest = pb::LeaseGrantRequest;
-  using Answered = pb::LeaseGrantResponse;
-
+struct Grant : Messages<pb::LeaseGrantRequest, pb::LeaseGrantResponse> {
   // etcd's, with its default election timeout.
   static constexpr std::chrono::seconds kLeastTtl{2};
   static constexpr std::chrono::seconds kMostTtl{9'000'000'000};
@@ -123,10 +120,7 @@ struct Grant {
   }
 };
 
-struct Revoke {
-  using EtcdRequest = pb::LeaseRevokeRequest;
-  using Answered = pb::LeaseRevokeResponse;
-
+struct Revoke : Messages<pb::LeaseRevokeRequest, pb::LeaseRevokeResponse> {
   static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.id() == 0) return refuse(refusals::kLeaseNotFound);
     return state::RevokeLease{lease_of(asked.id())};

@@ -37,10 +37,7 @@ class Lock final : public MutexCall {
   ProtocolContext& context_;
 };
 
-struct Unlock {
-  using EtcdRequest = ::v3lockpb::UnlockRequest;
-  using Answered = ::v3lockpb::UnlockResponse;
-
+struct Unlock : Messages<::v3lockpb::UnlockRequest, ::v3lockpb::UnlockResponse> {
   static Outcome<Request> read(const EtcdRequest& asked) {
     if (asked.key().empty()) return refuse(refusals::kKeyNotProvided);
     return DeleteRange{config::Delete{config::KeyRange::one(asked.key()), {}}};

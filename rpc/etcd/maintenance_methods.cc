@@ -106,10 +106,7 @@ pb::AlarmType alarm_of(const node::Condition& condition) {
 }
 
 /// Without a quorum: it is how people see that there is none.
-struct ReadStatus {
-  using EtcdRequest = pb::StatusRequest;
-  using Answered = pb::StatusResponse;
-
+struct ReadStatus : Messages<pb::StatusRequest, pb::StatusResponse> {
   static Outcome<Request> read(const EtcdRequest&) { return OwnStatus{}; }
   static void write(const Answer& found, const ProtocolContext& context, Answered& answer) {
     const auto& own = std::get<MemberStatus>(found);
@@ -134,10 +131,7 @@ struct ReadStatus {
   }
 };
 
-struct Hash {
-  using EtcdRequest = pb::HashRequest;
-  using Answered = pb::HashResponse;
-
+struct Hash : Messages<pb::HashRequest, pb::HashResponse> {
   static Outcome<Request> read(const EtcdRequest&) { return DigestState{}; }
   static void write(const Answer& found, const ProtocolContext& context, Answered& answer) {
     const std::uint64_t digest = std::get<StateDigest>(found).value;
@@ -146,10 +140,7 @@ struct Hash {
   }
 };
 
-struct HashKv {
-  using EtcdRequest = pb::HashKVRequest;
-  using Answered = pb::HashKVResponse;
-
+struct HashKv : Messages<pb::HashKVRequest, pb::HashKVResponse> {
   static Outcome<Request> read(const EtcdRequest& asked) {
     return HashKeys{Revision(static_cast<std::uint64_t>(std::max<std::int64_t>(asked.revision(), 0)))};
   }
@@ -224,10 +215,7 @@ class ListAlarms final : public Work {
 };
 
 /// Files give back what is unused by themselves; a checkpoint lets go of the log and of compacted history.
-struct Defragment {
-  using EtcdRequest = pb::DefragmentRequest;
-  using Answered = pb::DefragmentResponse;
-
+struct Defragment : Messages<pb::DefragmentRequest, pb::DefragmentResponse> {
   static Outcome<Request> read(const EtcdRequest&) { return WriteCheckpoint{}; }
   static void write(const Answer&, const ProtocolContext&, Answered&) {}
 };

@@ -75,6 +75,13 @@ class Work {
   virtual void delivered() {}
 };
 
+/// The base of a struct that translates a method.
+template <typename In, typename Out>
+struct Messages {
+  using EtcdRequest = In;
+  using Answered = Out;
+};
+
 struct Method {
   std::string_view service;                  ///< "etcdserverpb.KV"
   std::string_view name;                     ///< "Range"

@@ -11,9 +11,7 @@ namespace holdfast::rpc::etcd {
 
 /// A method that is one request of the call layer, which its answer has all of. `Translation`:
 ///
-///     struct Compaction {
-///       using EtcdRequest = pb::CompactionRequest;
-///       using Answered = pb::CompactionResponse;
+///     struct Compaction : Messages<pb::CompactionRequest, pb::CompactionResponse> {
 ///       static Outcome<Request> read(const EtcdRequest& asked);
 ///       static void write(Answer& answer, const ProtocolContext& context, Answered& out);
 ///     };
