@@ -88,22 +88,28 @@ TEST_CASE("a watch goes on only where its past is the cluster's") {
 }
 
 TEST_CASE("a member that lags is waited for") {
+  Seen seen;
   Cluster cluster(3);
   reach_newest_level(cluster);
+  Member& follower = cluster.follower();
   auto config = cluster.connect(cluster.leader()).configRequest().send().getConfig();
-  auto elsewhere = cluster.connect(cluster.follower()).configRequest().send().getConfig();
-  const state::Machine& leader = cluster.leader().node->machine();
-  std::size_t lagged = 0;
-  for (int i = 0; i < 50; ++i) {
-    const auto newest = put(cluster, config, "a", std::to_string(i));
-    lagged += cluster.follower().node->machine().revision() < Revision(newest);
-    Seen seen;
-    const Position at{kCluster, newest, leader.epochs().at(Revision(newest))};
-    const auto opened = cluster.call(watch_request(elsewhere, newest + 1, at, seen));
-    REQUIRE(error_of(opened));
-    CHECK(cluster.follower().node->machine().revision() >= Revision(newest));
-  }
-  CHECK(lagged > 0);
+  auto elsewhere = cluster.connect(follower).configRequest().send().getConfig();
+  follower.lags = true;
+  const Revision newest(put(cluster, config, "a", "1"));
+  REQUIRE(follower.node->machine().revision() < newest);
+
+  const Position at{kCluster, newest, cluster.leader().node->machine().epochs().at(newest)};
+  auto opened = watch_request(elsewhere, newest.value() + 1, at, seen).send();
+  // A connection's calls start in order, so the watch has arrived when this read returns.
+  auto local_read = get_request(elsewhere, "a", "b");
+  local_read.getGet().setSerializable(true);
+  REQUIRE(error_of(cluster.call(local_read)));
+  CHECK(follower.node->held().watches == 0);
+
+  follower.catch_up();
+  using Response = capnp::Response<schema::Config::WatchResults>;
+  REQUIRE(error_of(cluster.wait(kj::Promise<Response>(kj::mv(opened)))));
+  CHECK(follower.node->machine().revision() >= newest);
 }
 
 TEST_CASE("each leader adds to the history in an epoch of its own") {

@@ -109,9 +109,9 @@ TEST_CASE("a watch resumes from a past revision on another member") {
 }
 
 TEST_CASE("a slow watcher has one call at a time and misses nothing") {
+  Seen seen;  // outlives the watcher's last delay, which can end while the cluster is destroyed
   Cluster cluster;
   auto config = cluster.connect(cluster.leader()).configRequest().send().getConfig();
-  Seen seen;
   auto opened =
       cluster.call(watch_request(config, "a", "b", 0, kj::heap<ConfigWatcher>(seen, &cluster.loop.timer())));
   for (int i = 0; i < 50; ++i) put(cluster, config, "a", std::to_string(i));
