@@ -9,7 +9,6 @@
 
 #include "net/byte_stream.h"
 #include "rpc/auth/warn_list.h"
-#include "rpc/service_context.h"
 
 namespace holdfast::server {
 namespace {

@@ -13,6 +13,7 @@
 #include "net/event_loop.h"
 #include "node/lifetime.h"
 #include "rpc/dns/responder.h"
+#include "rpc/service_context.h"
 #include "server/datagram_socket.h"
 #include "server/host_cache.h"
 #include "server/listening.h"

@@ -98,7 +98,7 @@ TEST_CASE("a member that lags is waited for") {
   const Revision newest(put(cluster, config, "a", "1"));
   REQUIRE(follower.node->machine().revision() < newest);
 
-  const Position at{kCluster, newest, cluster.leader().node->machine().epochs().at(newest)};
+  const Position at{kCluster, newest.value(), cluster.leader().node->machine().epochs().at(newest)};
   auto opened = watch_request(elsewhere, newest.value() + 1, at, seen).send();
   // A connection's calls start in order, so the watch has arrived when this read returns.
   auto local_read = get_request(elsewhere, "a", "b");
