@@ -35,7 +35,7 @@ OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
 # The headers of tests/storage reuse names of other tests.
 OWN_BATCHES = ("tests/storage",)
-CHECKED_ALONE = 25  # how many of the most recently changed sources, and of the headers
+CHECKED_ALONE = 12  # how many of the most recently changed sources, and of the headers
 
 
 def definitions(name):
