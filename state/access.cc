@@ -95,20 +95,6 @@ bool may_use(const Tables& tables, UserId id, const auth::User& user, const Use&
   }
 }
 
-/// The most common command is a put without a lease. This check allocates no list of uses.
-bool is_allowed_plain_put(const Tables& tables, const Command& command) {
-  const auto* const put = std::get_if<config::Put>(&command.operation);
-  if (put == nullptr || put->lease || !command.author->reads.empty()) return false;
-  const UserId id = command.author->user;
-  const auth::User* const user = tables.auth.find(id);
-  const LeaseId session = command.stamp.session;
-  if (user == nullptr ||
-      (session && !may_use_lease(tables, id, *user, {How::kWrite, What::kSession, {}, session})))
-    return false;
-  const std::string_view next_key(put->key.c_str(), put->key.size() + 1);  // the key and a zero byte
-  return tables.auth.allows(user->roles, Right::Kind::kKeys, Right::kWrite, put->key, next_key);
-}
-
 std::string why_denied(const Tables& tables, const auth::User& user, Use use) {
   const std::string lease = "lease " + hex(use.lease.value(), 16);
   if (use.what == What::kSession)
@@ -145,6 +131,13 @@ bool has_access(const Tables& tables, UserId user, const Use& use) {
   return found != nullptr && may_use(tables, user, *found, use);
 }
 
+bool allows_plain_put(const Tables& tables, UserId id, const config::Put& put) {
+  const auth::User* const user = put.lease ? nullptr : tables.auth.find(id);
+  const std::string_view next_key(put.key.c_str(), put.key.size() + 1);  // the key and a zero byte
+  return user != nullptr &&
+         tables.auth.allows(user->roles, Right::Kind::kKeys, Right::kWrite, put.key, next_key);
+}
+
 Result<void> check_access(const Tables& tables, UserId user, std::span<const Use> uses) {
   const auth::User* const found = tables.auth.find(user);
   if (found == nullptr) {
@@ -162,7 +155,12 @@ Result<void> check_access(const Tables& tables, UserId user, std::span<const Use
 
 Result<void> check_access(const Tables& tables, const Command& command) {
   if (!command.author || tables.auth.mode() != auth::Mode::kOn) return {};
-  if (is_allowed_plain_put(tables, command)) return {};
+  const UserId user = command.author->user;
+  const Use session{How::kWrite, What::kSession, {}, command.stamp.session};
+  const auto* const put = std::get_if<config::Put>(&command.operation);
+  if (put != nullptr && command.author->reads.empty() && allows_plain_put(tables, user, *put) &&
+      (!session.lease || has_access(tables, user, session)))
+    return {};
   Uses uses;
   uses.found.reserve(2);  // most commands use one name and their session
   std::visit(
@@ -175,8 +173,8 @@ Result<void> check_access(const Tables& tables, const Command& command) {
       },
       command.operation);
   for (const Right& read : command.author->reads) uses.keys(How::kRead, {read.begin, read.end});
-  if (command.stamp.session) uses.found.push_back({How::kWrite, What::kSession, {}, command.stamp.session});
-  return check_access(tables, command.author->user, uses.found);
+  if (session.lease) uses.found.push_back(session);
+  return check_access(tables, user, uses.found);
 }
 
 }  // namespace holdfast::state

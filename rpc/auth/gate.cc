@@ -105,6 +105,8 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
 
 Result<void> Gate::check(const Caller& caller, UserId user, const Request& request) {
   if (table().mode() == auth::Mode::kOff || names_awaited_member(request, node_.membership())) return {};
+  const auto* const put = std::get_if<config::Put>(&request);
+  if (put != nullptr && state::allows_plain_put(node_.machine().tables(), user, *put)) return {};
   Result<void> allowed = decide(caller, user, uses_of(request));
   if (table().mode() == auth::Mode::kOn || (!allowed && is_enforced(allowed.error()))) return allowed;
   if (!allowed) warn_list_->add_denial(caller, user, allowed.error());
