@@ -66,9 +66,7 @@ void read_past(Pending pending, Begin begin) {
     work->pending.keep(work);
     auto reading = begin([weak = std::weak_ptr(work)](Result<Found> found) {
       const auto alive = weak.lock();
-      if (!alive) return;
-      if (!found) return alive->pending.end(fail(std::move(found.error())));
-      alive->pending.end(Answer(std::move(*found)));
+      if (alive) alive->pending.end(std::move(found));
     });
     work->reading = std::move(reading);
   });

@@ -173,11 +173,6 @@ Result<LockReport> report_of(const InspectLocks& request, const node::Node& node
   return report;
 }
 
-Result<Answer> as_answer(Result<LockReport> report) {
-  if (!report) return fail(std::move(report).error());
-  return Answer(*std::move(report));
-}
-
 }  // namespace
 
 Result<LockList> ShowLocks::read(const node::Node& node, const Gate& gate, UserId user) const {
@@ -245,14 +240,14 @@ void InspectLocks::start(const node::Node& node, const Gate& gate, ParkedCalls& 
   auto read = [this, &node, &gate, &parked, max_wait](Pending scheduled) {
     Result<LockReport> report = report_of(*this, node, gate, scheduled.user());
     if (!report || report->digest != seen || max_wait == Duration(0) || parked.is_stopping())
-      return scheduled.end(as_answer(std::move(report)));
+      return scheduled.end(std::move(report));
     const auto kind = holders_only ? node::Subject::Kind::kLockHolders : node::Subject::Kind::kLocks;
     const auto await_change = [&](Callback<void()> wake) {
       return parked.await_change({kind, nullptr, lock}, report->revision, max_wait, std::move(wake));
     };
     // No second confirmation is needed: the state is at least as new as when the read was confirmed.
     scheduled.park(await_change, [this, &node, &gate](Pending woken) {
-      woken.end(as_answer(report_of(*this, node, gate, woken.user())));
+      woken.end(report_of(*this, node, gate, woken.user()));
     });
   };
   pending.schedule(cost_of(*this), read);

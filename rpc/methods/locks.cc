@@ -55,25 +55,20 @@ struct PlaceAmongWaiters {
   std::uint64_t id = 0;
 };
 
-void end_with(Outcome grant, Pending& pending) {
-  if (!grant) return pending.end(fail(std::move(grant.error())));
-  pending.end(Answer(*grant));
-}
-
 /// The next holder's answer is made when the release is applied, before the releaser's own: who holds the
 /// lock is who the others wait for.
 void wait_in_queue(node::Node& node, const lock::Acquire& acquire, Pending pending) {
   if (!node.is_leader()) {
     return pending.end(fail(Errc::kNotLeader, "this member is no longer the leader; try again"));
   }
-  if (auto already = standing(node.machine(), acquire)) return end_with(*std::move(already), pending);
+  if (auto already = standing(node.machine(), acquire)) return pending.end(*std::move(already));
   pending.reached(Pending::Point::kQueued);
   auto place = std::make_shared<PlaceAmongWaiters>(node.grants());
   PlaceAmongWaiters& mine = *place;
   pending.keep(std::move(place));
   mine.id = node.grants().await(
       acquire.lock, acquire.lease, acquire.attempt,
-      [pending = std::move(pending)](Outcome grant) mutable { end_with(std::move(grant), pending); });
+      [pending = std::move(pending)](Outcome grant) mutable { pending.end(std::move(grant)); });
 }
 
 /// The claim waits at the returned revision, so its outcome has a higher revision. The command that queued it
@@ -130,7 +125,7 @@ void AcquireLock::start(node::Node& node, Proposer& proposer, Duration within, P
         const lock::Acquired& acquired = answer.acquired;
         if (acquired.token)
           return wanted.end(Answer(node::Grant{acquired.token, answer.revision, acquired.outer_lease}));
-        if (returns_when_queued) return end_with(outcome_of_enqueue(node.machine(), acquire), wanted);
+        if (returns_when_queued) return wanted.end(outcome_of_enqueue(node.machine(), acquire));
         wait_in_queue(node, acquire, std::move(wanted));
       });
 }

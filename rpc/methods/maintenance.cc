@@ -37,10 +37,9 @@ class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
     rest_.uncounted = true;
   }
 
-  /// `self`: what keeps this as long as the call waits.
-  static void begin(const std::shared_ptr<KeysHasher>& self) {
-    self->pending_.keep(self);
-    self->read_on();
+  void start() {
+    pending_.keep(shared_from_this());
+    read_on();
   }
 
  private:
@@ -101,8 +100,7 @@ void HashKeys::start(Loop& loop, node::Node& node, node::FairTaskQueue& answers,
                             "revision " + std::to_string(at.value()) + " does not exist on this member yet",
                             newest));
   }
-  KeysHasher::begin(std::make_shared<KeysHasher>(loop, node, answers, at ? at : newest,
-                                                 std::move(pending)));  // owner: the call
+  std::make_shared<KeysHasher>(loop, node, answers, at ? at : newest, std::move(pending))->start();
 }
 
 void WriteCheckpoint::start(node::Node& node, Pending pending) const {

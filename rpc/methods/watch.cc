@@ -152,14 +152,13 @@ void WatchKeys::start(node::Node& node, const Identity& identity, OpenWatches& w
   check_position(node, identity, seen, within, std::move(open));
 }
 
-Result<void> WatchService::validate() const {
-  if (!routable || !service.empty()) return {};
-  return fail(Errc::kInvalidArgument, "a watch of routable instances needs the name of a service");
-}
-
 void WatchService::start(node::Node& node, const Identity& identity, OpenWatches& watches,
                          Pending pending) const {
   if (auto same = check_cluster(identity, cluster); !same) return pending.end(fail(std::move(same.error())));
+  if (routable && service.empty()) {
+    return pending.end(
+        fail(Errc::kInvalidArgument, "a watch of routable instances needs the name of a service"));
+  }
   auto counted = watches.count(pending.options().connection());
   if (!counted) return pending.end(fail(std::move(counted.error())));
   auto watch = std::make_shared<Watch>(watches, pending, *std::move(counted), uses_of(*this));

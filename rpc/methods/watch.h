@@ -138,10 +138,10 @@ struct WatchService {
   bool is_linearizable = false;  ///< this member brings itself up to date first
   bool routable = false;         ///< only the instances that receive traffic
 
-  using Declaration = Declare<"watch_service", OpenedWatch, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration =
+      Declare<"watch_service", OpenedWatch, level::kFirst, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, !is_linearizable); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kServices, service); }
-  Result<void> validate() const;
   void start(node::Node& node, const Identity& identity, OpenWatches& watches, Pending pending) const;
 };
 
