@@ -59,6 +59,12 @@ class Errors(WithMember):
                 found, error = self.last_error("GET /v1/ HTTP/1.1\r\n\r\n" + text.format("/v3/kv/put"))
                 self.assertEqual((found, type(error)), (status, str))
 
+    def test_a_rejected_head_request_gets_no_body(self):
+        with connect(self.cluster) as link:
+            link.sendall(b"HEAD /version HTTP/1.1\r\nContent-Length: many\r\n\r\n")
+            head, _, body = b"".join(iter(lambda: link.recv(1 << 16), b"")).partition(b"\r\n\r\n")
+        self.assertEqual((head[9:12], body), (b"400", b""))
+
     def test_routes_reject_requests_alike_in_both_protocols(self):
         cases = [("POST", "/v1/config/put", [CROSS_ORIGIN], 403, "permission_denied"),
                  ("GET", "/v1/config/none", [], 404, "invalid_argument"),

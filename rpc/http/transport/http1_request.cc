@@ -33,14 +33,14 @@ std::optional<Http1Request::Rejection> Http1Request::parse(const Service& servic
     return Rejection{error.statusCode, error.description.cStr()};
   }
   if (has_space_in_target) return Rejection{400, "the URL contains a space; write it as %20"};
+  const auto& line = parsed.get<kj::HttpHeaders::Request>();
+  verb = line.method;
   const Result<BodyFraming> framing =
       BodyFraming::from_headers(find_header(headers, kj::HttpHeaderId::CONTENT_LENGTH),
                                 find_header(headers, kj::HttpHeaderId::TRANSFER_ENCODING));
   if (!framing) return Rejection{400, framing.error().message};
   framing_ = *framing;
   is_last_ = is_http_1_0 || has_connection_close(headers);
-  const auto& line = parsed.get<kj::HttpHeaders::Request>();
-  verb = line.method;
   finish_head({line.url.begin(), line.url.size()}, service);
   if (!expects_continue()) take_small_body();
   return std::nullopt;
