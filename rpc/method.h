@@ -29,7 +29,7 @@
 ///     Operation operation(...) const;                  a write of one operation
 ///     void start(..., Pending pending) const;          a long-running call
 ///
-/// The following members are optional, because their absence is the strictest choice:
+/// The following members are optional:
 ///
 ///     std::uint16_t level_of_fields() const;           if it exceeds LEVEL, for fields that were added later
 ///     node::Subject waits_for(SubjectStorage&) const;  makes it a blocking read (rpc/stages/blocking.h)

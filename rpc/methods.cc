@@ -3,13 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace holdfast::rpc {
 
 Route route_of(const Request& request) {
   return visit_method(request, []<typename Method>(const Method& method) {
-    static_assert(CompleteMethod<Method>, "rpc/method.h lists the members that a method needs");
+    static_assert(CompleteMethod<Method>,
+                  "a method needs route(), add_uses() and one handler, and validate(), content_bytes() and "
+                  "filter() exactly if its Declaration announces them; see rpc/method.h");
     Route route = method.route();
-    if constexpr (requires { method.content_bytes(); }) route.content_bytes = method.content_bytes();
+    INVARIANT(!WriteMethod<Method> || !route.is_read(),
+              "a write with the route of a read could take effect twice");
+    if constexpr (requires { &Method::content_bytes; }) route.content_bytes = method.content_bytes();
     return route;
   });
 }
@@ -21,8 +27,8 @@ std::vector<Use> uses_of(const Request& request) {
 }
 
 Result<void> validate(const Request& request) {
-  return visit_method(request, [](const auto& method) -> Result<void> {
-    if constexpr (requires { method.validate(); }) return method.validate();
+  return visit_method(request, []<typename Method>(const Method& method) -> Result<void> {
+    if constexpr (requires { &Method::validate; }) return method.validate();
     return {};
   });
 }
@@ -30,28 +36,28 @@ Result<void> validate(const Request& request) {
 std::uint16_t required_level(const Request& request) {
   return visit_method(request, []<typename Method>(const Method& method) -> std::uint16_t {
     constexpr std::uint16_t kLevel = Method::Declaration::kLevel;
-    if constexpr (requires { method.level_of_fields(); }) return std::max(kLevel, method.level_of_fields());
+    if constexpr (requires { &Method::level_of_fields; }) return std::max(kLevel, method.level_of_fields());
     return kLevel;
   });
 }
 
 Revision fixed_revision_of(const Request& request) {
-  return visit_method(request, [](const auto& method) -> Revision {
-    if constexpr (requires { method.fixed_revision(); }) return method.fixed_revision();
+  return visit_method(request, []<typename Method>(const Method& method) -> Revision {
+    if constexpr (requires { &Method::fixed_revision; }) return method.fixed_revision();
     return {};
   });
 }
 
 Credentials credentials_of(const Request& request) {
-  return visit_method(request, [](const auto& method) -> Credentials {
-    if constexpr (requires { method.credentials(); }) return method.credentials();
+  return visit_method(request, []<typename Method>(const Method& method) -> Credentials {
+    if constexpr (requires { &Method::credentials; }) return method.credentials();
     return Credentials::kValidOnly;
   });
 }
 
 const std::string* password_user(const Request& request) {
-  return visit_method(request, [](const auto& method) -> const std::string* {
-    if constexpr (requires { method.password_user(); }) return &method.password_user();
+  return visit_method(request, []<typename Method>(const Method& method) -> const std::string* {
+    if constexpr (requires { &Method::password_user; }) return &method.password_user();
     return nullptr;
   });
 }

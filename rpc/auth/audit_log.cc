@@ -22,8 +22,8 @@ constexpr auto kCategoryNames =
 constexpr auto kProtocolNames = std::to_array<std::string_view>({"capnp", "http", "etcd", "dns", "peer"});
 
 std::optional<AuditCategory> declared_category(const Request& request) {
-  return visit_method(request, [](const auto& method) -> std::optional<AuditCategory> {
-    if constexpr (requires { method.audit_category(); }) return method.audit_category();
+  return visit_method(request, []<typename Method>(const Method& method) -> std::optional<AuditCategory> {
+    if constexpr (requires { &Method::audit_category; }) return method.audit_category();
     return std::nullopt;
   });
 }
@@ -79,8 +79,8 @@ void AuditLog::record(WallTime time, const Origin& origin, const Request& reques
   AuditRecord record(line, std::move(uses), user, answer.has_value());
   if (const auto* const granted = answer ? std::get_if<state::LeaseGranted>(&*answer) : nullptr)
     record.resource(granted->lease);
-  visit_method(request, [&record](const auto& method) {
-    if constexpr (requires { method.audit(record); }) method.audit(record);
+  visit_method(request, [&record]<typename Method>(const Method& method) {
+    if constexpr (requires { &Method::audit; }) method.audit(record);
   });
   record.details();
   if (answer)

@@ -53,6 +53,8 @@ struct HandlerArguments {
 template <ReadMethod Method>
 Result<Answer> read_response(HandlerArguments arguments, const Request& request) {
   auto response = arguments.call(std::get<Method>(request), &Method::read);
+  static_assert(std::is_same_v<decltype(response), Result<ResponseOf<Method>>>,
+                "read() returns the declared response");
   if (!response) return fail(std::move(response.error()));
   return Answer(std::in_place_type<ResponseOf<Method>>, std::move(*response));
 }
@@ -72,7 +74,7 @@ void run_handler(ServiceContext& context, const Request& request, Duration timeo
   visit_method(request, [&]<typename Method>(const Method& method) {
     if constexpr (ReadMethod<Method>) {
       std::size_t cost = 1;
-      if constexpr (requires { method.cost(); }) cost = method.cost();
+      if constexpr (requires { &Method::cost; }) cost = method.cost();
       schedule_read(context, request, &read_response<Method>, cost, pending);
     } else if constexpr (WriteMethod<Method>) {
       // The call keeps its request for a retry and for the audit log.

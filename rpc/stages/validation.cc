@@ -22,10 +22,12 @@ Result<void> check_request_size(const state::Machine& machine, const RequestLimi
                 "the request has " + std::to_string(bytes) + " bytes of keys and values, but the limit is " +
                     std::to_string(limit) + "; split the request, or raise holdfastd --max-request-bytes");
   }
-  return visit_method(request, [most = configured.operations](const auto& method) -> Result<void> {
-    if constexpr (requires { method.check_operations(most); }) return method.check_operations(most);
-    return {};
-  });
+  return visit_method(request,
+                      [most = configured.operations]<typename Method>(const Method& method) -> Result<void> {
+                        if constexpr (requires { &Method::check_operations; })
+                          return method.check_operations(most);
+                        return {};
+                      });
 }
 
 }  // namespace
