@@ -6,7 +6,8 @@ import re
 MESSAGE, ADDED = "changed message", "added field"
 # Times, random IDs and sizes. A value of 0 is not masked for an ID, because it means that the ID is absent.
 MASKS = [(re.compile(pattern), new) for pattern, new in [
-    (rb'"(epoch|clusterId|cluster_id|member_id|id|ID|lease|digest|changedMs|timeMs|sinceMs|healthSinceMs|expiresMs)":("?)\d{12,}\2', rb'"\1":"*"'),
+    (rb'"(epoch|clusterId|cluster_id|member_id|id|ID|lease|digest|changedMs|timeMs|sinceMs|healthSinceMs|expiresMs)":("?)\d{12,}\2',
+     rb'"\1":"*"'),
     (rb'"(remainingMs|heldMs|waitingMs|waitedMs|endedMs|commitIndex|appliedIndex|lastIndex|matchIndex|index)":\d+', rb'"\1":"*"'),
     (rb'"(storage|memory)":{[\w":,]*}', lambda found: re.sub(rb"\d+", b"0", found[0])),
     (rb'"(token|dataId)":"[^"]{21,}"', rb'"\1":"*"'),
