@@ -40,6 +40,6 @@ foreach(seed 1 2)
              COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --seed ${seed} --members ${members_${seed}} --through ${through}
                      --operations 5000 --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                      --replay-file ${CMAKE_CURRENT_BINARY_DIR}/difference-${through}-${seed}.jsonl)
-    set_tests_properties(${name} PROPERTIES LABELS etcd TIMEOUT 900 PROCESSORS 2)
+    set_tests_properties(${name} PROPERTIES LABELS etcd TIMEOUT 900 PROCESSORS 2 COST 10)
   endforeach()
 endforeach()

@@ -8,6 +8,6 @@ file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mj
 foreach(file ${files})
   string(REPLACE "_test.mjs" "" name ${file})
   add_test(NAME "sdk js only: ${name}" COMMAND ${HOLDFAST_NODE_TEST} ${build}/app/${file})
-  set_tests_properties("sdk js only: ${name}" PROPERTIES LABELS sdk FIXTURES_REQUIRED sdk_js TIMEOUT 600 SKIP_RETURN_CODE 77
+  set_tests_properties("sdk js only: ${name}" PROPERTIES LABELS sdk FIXTURES_REQUIRED sdk_js TIMEOUT 600 SKIP_RETURN_CODE 77 COST 10
                        ENVIRONMENT "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
