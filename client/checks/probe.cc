@@ -215,6 +215,17 @@ void kill_group(pid_t leader) {
   }
 }
 
+template <typename Check>
+std::invoke_result_t<Check> critical_if_thrown(const Check& check) {
+  try {
+    return check();
+  } catch (const std::exception& failure) {
+    return client::CheckResult{client::Health::kCritical, failure.what()};
+  } catch (...) {
+    return client::CheckResult{client::Health::kCritical, "the check's function threw an exception"};
+  }
+}
+
 }  // namespace
 
 milliseconds RunLimit::slice() const {
@@ -266,15 +277,12 @@ Probe::Probe(std::string service, const client::Instance& instance, const client
       options_(options) {}
 
 client::CheckResult Probe::run(const std::atomic<bool>& is_closed) {
-  try {
-    const auto result = attempt({CheckClock::now() + check_.timeout, &is_closed});
-    if (!result) return {client::Health::kCritical, note_of(result.error().message)};
-    return {std::min(result->health, client::Health::kCritical), note_of(result->note)};
-  } catch (const std::exception& failure) {  // of the user's function, or no thread was to be had
-    return {client::Health::kCritical, note_of(failure.what())};
-  } catch (...) {
-    return {client::Health::kCritical, "the check's function threw an exception"};
-  }
+  // Starting a thread can throw.
+  const auto result = critical_if_thrown([&] {
+    return attempt({CheckClock::now() + check_.timeout, &is_closed});
+  });
+  if (!result) return {client::Health::kCritical, note_of(result.error().message)};
+  return {std::min(result->health, client::Health::kCritical), note_of(result->note)};
 }
 
 Result<client::CheckResult> Probe::attempt(const RunLimit& limit) {
@@ -360,7 +368,8 @@ Result<client::CheckResult> Probe::run_command(const std::string& address, const
 Result<client::CheckResult> Probe::call_function(const RunLimit& limit) {
   const bool is_free = !function_call_.valid() || wait_for_future(function_call_, limit);
   if (is_free && !*limit.is_closed) {
-    function_call_ = run_detached([function = options_.function] { return function(); });
+    // The exception stays on the function's thread, because ThreadSanitizer cannot follow a shared one.
+    function_call_ = run_detached([function = options_.function] { return critical_if_thrown(function); });
     if (wait_for_future(function_call_, limit)) return function_call_.get();
   }
   return fail(timed_out("the check's function did not return"));
