@@ -36,7 +36,9 @@ class Waiting(unittest.TestCase):
             "/v1/locks/inspect": {"call": {"timeoutMs": 600_000}, "lock": "job", "holdersOnly": True, "seen": digest, "waitMs": 300_000}}
 
     def put(self, value):
-        return self.client.call("config/put", {"put": {"key": "color", "value": value}})["revision"]
+        response = self.client.call("config/put", {"put": {"key": "color", "value": value}})
+        self.assertNotIn("error", response)
+        return response["revision"]
 
     def renew(self):
         self.assertEqual(self.client.call("leases/keepAlive", {"leases": [1]})["ended"], [])
@@ -126,7 +128,10 @@ class Waiting(unittest.TestCase):
             self.assertEqual(inspect["locks"][0]["lock"], "job")
 
     def test_every_woken_poll_gets_its_response_while_others_are_cancelled(self):
-        streams = [self.client.send("/v1/config/get", self.polls["/v1/config/get"]) for _ in range(POLLS)]
+        streams = []
+        while len(streams) < POLLS:
+            streams += [self.client.send("/v1/config/get", self.polls["/v1/config/get"]) for _ in range(100)]
+            self.renew()  # Otherwise the put waits behind all polls for its turn, which has a time limit.
         self.put("green")
         for stream in streams[::2]:
             self.client.cancel(stream)
