@@ -25,6 +25,12 @@ def next_event(response, name):
     return json.loads(response.readline().removeprefix(b"data: "))
 
 
+def next_interval(response):
+    """Returns the next interval that a heartbeat announces. Polling would fall behind the heartbeats."""
+    heartbeats = (next_event(response, "heartbeat") for _ in range(600))
+    return next(filter(None, heartbeats), {}).get("heartbeatMs")
+
+
 class Overload(unittest.TestCase):
     def start(self, *options, tls=False):
         self.cluster = self.enterContext(Cluster(members=1, options=options, tls=tls))
@@ -130,13 +136,15 @@ class Overload(unittest.TestCase):
         early = self.send("/v1/streams/watch", WATCH, header)
         self.assertEqual(next_event(early, "started")["heartbeatMs"], 100)
         with Http2(self.cluster) as others:
-            for _ in range(1000):
-                others.send("/v1/config/watch", {"range": {"key": "a"}})
-            self.assertEqual(eventually(lambda: next_event(early, "heartbeat"), "a longer interval"), {"heartbeatMs": 300})
+            for _ in range(10):
+                for _ in range(100):
+                    others.send("/v1/config/watch", {"range": {"key": "a"}})
+                others.call("cluster/revision", {})  # A watch that waits too long for its turn is rejected.
+            self.assertEqual(next_interval(early), 300)
             self.assertEqual(next_event(self.send("/v1/streams/watch", WATCH, header), "started")["heartbeatMs"], 300)
             fixed = self.send("/v1/streams/watch", WATCH)
             self.assertEqual((next_event(fixed, "started")["heartbeatMs"], next_event(fixed, "heartbeat")), (100, {}))
-        self.assertEqual(eventually(lambda: next_event(early, "heartbeat"), "the requested interval"), {"heartbeatMs": 100})
+        self.assertEqual(next_interval(early), 100)
 
     @background.case
     def test_a_connection_works_after_its_large_read_buffer_was_freed(self):
