@@ -11,7 +11,7 @@
 
 namespace holdfast::node {
 
-/// Handles disks that are full or damaged. It rejects the writes for which a majority has no space, and it
+/// Handles disks that are full or damaged. Rejects the writes for which a majority has no space, and
 /// transfers the leadership away from a member that is low on space or cannot send its checkpoint.
 class DiskGuard {
  public:

@@ -743,7 +743,7 @@ void Node::Impl::settle() {
         retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);
   }
-  // An alarm that is too early stays. It is set again when it fires.
+  // An alarm that is too early stays, because on_alarm() sets the next alarm.
   if (due >= alarm_) return;
   alarm_ = due;
   ports_.loop.set_alarm(due);

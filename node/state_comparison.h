@@ -32,7 +32,7 @@ class StateComparison {
   void reset() { own_ = {}; }
 
   Verdict judge(const raft::Membership& membership, MemberId self) const;
-  /// Logs the verdict if it is bad. A dispute is logged once. Errors: kStateDiffers.
+  /// Logs a bad verdict. A dispute is logged once. Errors: kStateDiffers.
   Result<void> check(const raft::Membership& membership, MemberId self, LogSink& logging);
   /// Whether check() has found the current comparison disputed.
   bool is_disputed() const { return disputed_ && disputed_ == own_.index; }

@@ -16,14 +16,14 @@
 
 /// How a method is declared. docs/internals/extending.md has examples.
 ///
-/// A method is the struct of its request, or Write<Operation> if the request is an operation of the log.
-/// It does not compile without these members:
+/// A method is the request's struct, or Write<Operation> if the request is an operation of the log.
+/// A method does not compile without these members:
 ///
 ///     using Declaration = Declare<NAME, RESPONSE, LEVEL, LIMITS, FILTER>;
 ///     Route route() const;
-///     void add_uses(Uses& uses) const;                 the permissions that it needs
+///     void add_uses(Uses& uses) const;                 the required permissions
 ///
-/// and exactly one handler, whose parameters are the components that it uses (rpc/stages/execution.cc):
+/// and exactly one handler, whose parameters are the required components (rpc/stages/execution.cc):
 ///
 ///     Result<Response> read(...) const;                a read of the state in memory
 ///     Operation operation(...) const;                  a write of one operation
@@ -31,14 +31,14 @@
 ///
 /// The following members are optional:
 ///
-///     std::uint16_t level_of_fields() const;           if it exceeds LEVEL, for fields that were added later
-///     node::Subject waits_for(SubjectStorage&) const;  makes it a blocking read (rpc/stages/blocking.h)
-///     Revision fixed_revision() const;                 the past revision that it reads, or zero
-///     std::size_t cost() const;                        of read(), if it exceeds that of reading one key
+///     std::uint16_t level_of_fields() const;           for fields that need a level above LEVEL
+///     node::Subject waits_for(SubjectStorage&) const;  for a blocking read (rpc/stages/blocking.h)
+///     Revision fixed_revision() const;                 the past revision to read, or zero
+///     std::size_t cost() const;                        of read(); the default is one key
 ///     Result<void> check_operations(std::size_t) const;  applies --max-txn-ops
 ///     Credentials credentials() const;
 ///     const std::string& password_user() const;        the user whose password the request contains
-///     AuditCategory audit_category() const;            if it does not follow from the uses
+///     AuditCategory audit_category() const;            by default, the uses decide
 ///     void audit(AuditRecord& record) const;           adds details to the audit log
 namespace holdfast::rpc {
 
@@ -56,7 +56,7 @@ using state::What;
 enum class Limits : std::uint8_t {
   kMessageSize,  ///< only the protocol's limit on messages
   kValidated,    ///< validate(), before the request is forwarded or executed
-  kOperation,    ///< validate() before it is forwarded. The leader validates the operation that it proposes.
+  kOperation,    ///< validate() before forwarding. The leader validates each proposed operation.
   kRequestSize,  ///< like kOperation, and content_bytes() must not exceed --max-request-bytes
 };
 
@@ -74,7 +74,7 @@ enum class Credentials : std::uint8_t {
   kLocalLogin,    ///< see Gate::add_local_login()
 };
 
-/// The parts of a blocking read's subject that its request does not contain.
+/// The parts of a blocking read's subject that the request does not contain.
 struct SubjectStorage {
   config::KeyRange range;
   std::string name;
@@ -84,7 +84,7 @@ struct SubjectStorage {
   }
 };
 
-/// A method's name in metrics and logs. DO NOT CHANGE a name: dashboards use it.
+/// A method's name in metrics and logs. DO NOT CHANGE a name: dashboards use the names.
 template <std::size_t kSize>
 struct Name {
   consteval Name(const char (&text)[kSize]) {  // NOLINT(google-explicit-constructor): written as a literal
@@ -94,7 +94,7 @@ struct Name {
 };
 
 /// `kLeaderLevel`: the request is not forwarded to a leader below this feature level, because an older leader
-/// ignores the fields that it does not know, and reports success.
+/// ignores unknown fields, and reports success.
 template <Name kText, typename ResponseType, std::uint16_t kLeaderLevel, Limits kLimitedBy, Filter kFiltered>
 struct Declare {
   using Response = ResponseType;
@@ -108,7 +108,7 @@ struct Declare {
 template <typename Operation>
 struct Write;
 
-/// Every member applies an operation, so its level, validation and permissions are in state/operations/.
+/// An operation's level, validation and permissions are in state/operations/, because all members need them.
 template <Name kName, typename Operation, typename Response, Limits kLimits>
 struct DeclareWrite {
   using Declaration = Declare<kName, Response, level::kFirst, kLimits, Filter::kNone>;

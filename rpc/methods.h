@@ -73,7 +73,7 @@ auto visit_as(const Request& request, const Visitor& visitor) {
   }
 }
 
-/// Calls `visitor` with the method of the request. It compiles faster than std::visit().
+/// Calls `visitor` with the method of the request. Compiles faster than std::visit().
 template <typename Visitor, typename... Requests>
 auto visit_method(const std::variant<Requests...>& request, const Visitor& visitor) {
   static constexpr std::array kVisitors = {&visit_as<Requests, Visitor>...};
@@ -104,11 +104,11 @@ using Methods = MethodTable<Request>;
 /// Has one alternative for each type of response.
 using Answer = Methods::Answer;
 
-// What the method of a request declares, with the defaults for its optional members.
+// What the method of a request declares, with the defaults for optional members.
 Route route_of(const Request& request);
 std::vector<Use> uses_of(const Request& request);
 Result<void> validate(const Request& request);
-/// The lowest feature level at which a member understands the request with all fields that it sets.
+/// The lowest feature level at which a member understands the request and the fields that are set.
 std::uint16_t required_level(const Request& request);
 Revision fixed_revision_of(const Request& request);
 Credentials credentials_of(const Request& request);

@@ -31,7 +31,7 @@ class Proposer {
  public:
   Proposer(Loop& loop, node::Node& node) : loop_(loop), node_(node), admission_(loop) {}
 
-  /// Proposes the operation once it is admitted, unless the call is destroyed first. If the operation takes
+  /// Proposes the operation after its admission, unless the call is destroyed first. If the operation takes
   /// effect, `then(Pending, Reply)` runs. Otherwise the call ends with the error.
   /// `Reply`: the operation's alternative of state::ReplyBody.
   template <typename Reply, typename Then>
@@ -58,7 +58,7 @@ class Proposer {
   }
 
  private:
-  /// An estimate of a log entry without its keys and values.
+  /// An estimate of a log entry without keys and values.
   static constexpr std::size_t kEntryBytes = 256;
 
   /// Moves from `proposal` and `pending`.

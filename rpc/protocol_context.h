@@ -82,7 +82,7 @@ class ProtocolContext : public CallLayer {
   std::uint64_t last_connection_ = 0;
 
  public:
-  /// Work that continues after its caller has gone, until it removes itself. It is destroyed first.
+  /// Work that outlives the caller, and removes itself when done. This field is destroyed first.
   std::list<std::shared_ptr<void>> detached;
 };
 

@@ -18,21 +18,21 @@ enum class IfLost : std::uint8_t {
   kReadAgain,  ///< a read
 };
 
-/// What a member has applied before it runs the handler.
+/// The writes that a member must apply before the handler runs.
 enum class Consistency : std::uint8_t {
   kLinearizable,  ///< every write that the cluster has acknowledged
   kSerializable,  ///< every write that this member has acknowledged (ReadFence)
-  kNone,          ///< the handler does not depend on it, or confirms the state itself
+  kNone,          ///< the handler needs no current state, or confirms the state itself
 };
 
-/// Where and when a request is executed, and whether it can be repeated.
+/// Where and when a request is executed, and whether the request can be repeated.
 struct Route {
   enum Flag : std::uint8_t {
     kNoFlags = 0,
-    kOrdered = 1,       ///< keeps its order among the writes of its connection, so it must not wait for long
-    kRelease = 2,       ///< gives up a lock or a lease, and passes the writes that wait for admission
-    kCompaction = 4,    ///< the revision in the response is the start of the history
-    kWaitsForLock = 8,  ///< the claim's deadline limits the wait, and the call's timeout does not
+    kOrdered = 1,         ///< the write keeps the connection's order, and must not wait for long
+    kRelease = 2,         ///< gives up a lock or a lease, and passes the writes that wait for admission
+    kCompaction = 4,      ///< the revision in the response is the start of the history
+    kWaitsForLock = 8,    ///< the claim's deadline limits the wait, and the call's timeout does not
     kWaitsForChange = 16  ///< a long poll, although the call does not set CallOptions::wait
   };
 

@@ -31,7 +31,7 @@ struct ServiceContext {
   const RequestLimits limits;
   OtherMembers& others;
 
-  // Set by the server before it starts.
+  // Set by the server before the first call.
   std::optional<node::MemberPattern> member_pattern;  ///< set with automatic membership
   ServerStatistics server;
   AuditLog* audit = nullptr;  ///< null: there is no audit log

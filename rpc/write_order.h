@@ -28,7 +28,7 @@ class WriteAdmission {
     if (is_admitted) bytes_ += bytes;
     return is_admitted;
   }
-  /// Admits and runs `write` in its owner's turn.
+  /// Admits and runs `write` in the owner's turn.
   void wait(node::FairTaskQueue::Owner owner, std::size_t bytes, Callback<void()> write) {
     waiting_.add(owner, bytes, [this, bytes, write = std::move(write)]() mutable {
       bytes_ += bytes;

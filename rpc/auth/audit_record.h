@@ -20,7 +20,7 @@ class AuditRecord {
   AuditRecord(AuditLine& line, std::vector<state::Use> uses, std::string_view user, bool succeeded)
       : line_(line), uses_(std::move(uses)), user_(user), succeeded_(succeeded) {}
 
-  // For a request whose uses do not name its resource. The first resource counts.
+  // For a request whose uses do not name the resource. The first resource counts.
   AuditLine& resource(std::string_view text);
   void resource(LeaseId lease);
   void own_user();

@@ -25,7 +25,7 @@ class WarnList;
 /// used here. Thread: the loop's.
 class Gate {
  public:
-  /// `calls` is used to renew logins.
+  /// The gate renews logins through `calls`.
   Gate(Loop& loop, const node::Node& node, CallLayer calls);
   ~Gate();
   Gate(const Gate&) = delete;

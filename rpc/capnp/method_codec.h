@@ -18,7 +18,7 @@ struct AnsweredWithRevision {
   static state::Done parse(schema::Done::Reader ok) { return {Revision(ok.getRevision())}; }
 };
 
-/// The base of a method's translation. `kSchemaMethod` is the generated function that creates its request.
+/// The base of a method's translation. `kSchemaMethod` is the generated function that creates the request.
 template <auto kSchemaMethod, typename RequestType, typename Answered = AnsweredWithRevision,
           typename Function = decltype(kSchemaMethod)>
 struct Translation;

@@ -23,7 +23,7 @@ struct Authorization {
   std::string text = {};  ///< "USER:PASSWORD" for Basic, and otherwise a token
 };
 
-/// The client of one request, as handlers see it. Thread: the loop's.
+/// A handler's view of the client of one request. Thread: the loop's.
 struct Client {
   ProtocolContext& context;
   Channel& channel;

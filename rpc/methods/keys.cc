@@ -145,7 +145,7 @@ config::Delete DeleteRange::operation(const node::Node& node) const {
   return bounded;
 }
 
-/// The route is linearizable, so that a revision is rejected only if it really does not exist yet.
+/// The route is linearizable, so that only a revision that really does not exist yet is rejected.
 void Compact::start(const node::Node& node, Proposer& proposer, Duration within, Pending pending) const {
   const Revision end = node.machine().revision().next();
   if (auto exists = check_compaction(first, end); !exists)

@@ -26,7 +26,7 @@ struct ShowUsage {
 
   using Declaration = Declare<"show_usage", Usage, level::kFirst, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
-  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }  // it reveals names of every kind
+  void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }  // the report reveals all names
   Result<void> validate() const;
   void start(const node::Node& node, node::FairTaskQueue& answers, Pending pending) const;
 };

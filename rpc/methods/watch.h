@@ -29,7 +29,7 @@ class OpenWatches {
   OpenWatches(node::Node& node, Gate& gate, node::FairTaskQueue& answers, AuditLog* const& audit)
       : node_(node), gate_(gate), answers_(answers), audit_(audit) {}
 
-  /// Counts a watch toward its connection's limit while the result exists. Errors: kLimitExceeded.
+  /// Counts a watch toward the connection's limit while the result exists. Errors: kLimitExceeded.
   Result<std::shared_ptr<void>> count(node::FairTaskQueue::Owner connection);
   /// Shared by the key watches of a connection. Requires: the connection has a counted watch.
   node::WatchPlace place_of(node::FairTaskQueue::Owner connection);

@@ -42,8 +42,8 @@ Error lost_response_error(IfLost rule, const std::string& reason) {
   return {Errc::kUnavailable, "the leader did not respond: " + reason};
 }
 
-/// An older leader would ignore the fields that it does not know, and report success.
-/// Errors: kNotEnabled, or kUnavailable for a read that this member can serve once it has caught up.
+/// An older leader would ignore unknown fields, and report success.
+/// Errors: kNotEnabled, or kUnavailable for a read that this member can serve after catching up.
 Result<void> check_leader_level(const state::Machine& machine, MemberId leader, const Route& route,
                                 std::uint16_t required) {
   if (required <= std::max(machine.feature_level(), machine.level_of(leader))) return {};

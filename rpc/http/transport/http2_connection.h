@@ -46,7 +46,7 @@ class Http2Connection final : public net::ServedConnection,
   void taskFailed(kj::Exception&&) override {}  // the client has closed the stream
   void ended();
 
-  // Each field may use the earlier fields while it is destroyed.
+  // Each field may use the earlier fields during destruction.
   net::EventLoop& loop_;
   Callback<void()> closed_;
   const std::unique_ptr<Service> service_;

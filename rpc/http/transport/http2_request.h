@@ -60,7 +60,7 @@ class AnswerTurns {
   std::size_t waiting_bytes_ = 0;  // of their bodies
 };
 
-/// A stream of an HTTP/2 connection, with its request and its response. Thread: the loop's.
+/// A stream of an HTTP/2 connection, with the request and the response. Thread: the loop's.
 class Http2Request final : private Channel,
                            private HttpRequest,
                            private Response,

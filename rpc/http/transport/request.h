@@ -27,7 +27,7 @@ class HttpRequest : private kj::AsyncInputStream {
   kj::HttpHeaders headers{header_table()};
   /// A read fails if the body has not arrived within 60 s, unless the body is a stream of messages.
   kj::AsyncInputStream& body = *this;
-  /// The content of a small body that arrived with the head. A service that uses it need not read `body`.
+  /// The content of a small body that arrived with the head. If set, `body` need not be read.
   std::optional<std::string> complete_body;
 
  protected:
@@ -36,7 +36,7 @@ class HttpRequest : private kj::AsyncInputStream {
 
   /// Sets the path and the query. Requires: `headers` is complete.
   void finish_head(std::string_view target, const Service& service);
-  /// The client waits for status 100 before it sends the body.
+  /// The client waits for status 100 before sending the body.
   bool expects_continue() const { return expects_continue_; }
   bool is_message_stream() const { return is_message_stream_; }
 

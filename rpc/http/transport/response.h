@@ -13,7 +13,7 @@ using Response = kj::HttpService::Response;
 /// "Not Found" for 404.
 kj::StringPtr reason_phrase(unsigned status);
 
-/// Sends a complete response, and adds its Content-Length.
+/// Sends a complete response, and adds the Content-Length.
 kj::Promise<void> send_answer(Response& response, const kj::HttpHeaders& headers, unsigned status,
                               std::string body);
 kj::Promise<void> send_answer(Response& response, unsigned status, kj::StringPtr content_type,

@@ -26,8 +26,8 @@ struct ErrorResponse {
   bool has_code;
 };
 
-/// Responds to the requests of one connection. The connection owns its service, and cancels all requests
-/// before it destroys the service. Thread: the loop's.
+/// Responds to the requests of one connection. The connection owns the service, and cancels all requests
+/// before destroying the service. Thread: the loop's.
 class Service {
  public:
   virtual ~Service() = default;
