@@ -80,8 +80,8 @@ struct OperationTraits<AddToken> {
       return fail(room.error());
     const milliseconds ttl = std::min(add.ttl, limits::kMaxLeaseTtl);
     const ClusterTime ends_cluster =
-        tables.feature_level >= level::kClocks ? tables.time + ttl : ClusterTime(0);
-    tables.auth.add_token(add.hash, {user, {}, tables.wall_time + ttl, ends_cluster});
+        tables.feature_level >= level::kClocks ? lock::later(tables.time, ttl) : ClusterTime(0);
+    tables.auth.add_token(add.hash, {user, {}, lock::later(tables.wall_time, ttl), ends_cluster});
     return Done{tables.left_at()};
   }
 };
