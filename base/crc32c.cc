@@ -3,6 +3,10 @@
 #include <array>
 #include <cstring>
 
+#if defined(__aarch64__)
+#include <sys/auxv.h>
+#endif
+
 namespace holdfast {
 namespace {
 
@@ -20,32 +24,50 @@ constexpr std::array<std::uint32_t, 256> make_table() {
 
 constexpr std::array<std::uint32_t, 256> kTable = make_table();
 
+// The processor's instructions for a word, least significant byte first, and for a byte.
 #if defined(__x86_64__)
-__attribute__((target("sse4.2"))) std::uint32_t crc32c_by_instruction(std::uint32_t crc,
-                                                                      std::string_view bytes) {
-  std::uint64_t rest = static_cast<std::uint32_t>(~crc);
+#define HOLDFAST_WITH_CRC __attribute__((target("sse4.2")))
+HOLDFAST_WITH_CRC inline std::uint32_t add_word(std::uint32_t rest, std::uint64_t word) {
+  return static_cast<std::uint32_t>(__builtin_ia32_crc32di(rest, word));
+}
+HOLDFAST_WITH_CRC inline std::uint32_t add_byte(std::uint32_t rest, unsigned char byte) {
+  return __builtin_ia32_crc32qi(rest, byte);
+}
+bool has_instructions() { return __builtin_cpu_supports("sse4.2") != 0; }
+#elif defined(__aarch64__) && defined(__AARCH64EL__)
+// GCC and clang have no common attribute or built-in function for them.
+#define HOLDFAST_WITH_CRC
+inline std::uint32_t add_word(std::uint32_t rest, std::uint64_t word) {
+  asm(".arch_extension crc\n crc32cx %w0, %w0, %x1" : "+r"(rest) : "r"(word));
+  return rest;
+}
+inline std::uint32_t add_byte(std::uint32_t rest, unsigned char byte) {
+  asm(".arch_extension crc\n crc32cb %w0, %w0, %w1" : "+r"(rest) : "r"(std::uint32_t{byte}));
+  return rest;
+}
+bool has_instructions() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+#endif
+
+#ifdef HOLDFAST_WITH_CRC
+HOLDFAST_WITH_CRC std::uint32_t crc32c_by_instruction(std::uint32_t crc, std::string_view bytes) {
+  std::uint32_t rest = ~crc;
   const char* at = bytes.data();
   std::size_t left = bytes.size();
   for (; left >= 8; left -= 8, at += 8) {
     std::uint64_t word;
     std::memcpy(&word, at, sizeof word);
-    rest = __builtin_ia32_crc32di(rest, word);
+    rest = add_word(rest, word);
   }
-  auto narrow = static_cast<std::uint32_t>(rest);
-  for (; left > 0; --left, ++at) {
-    narrow = __builtin_ia32_crc32qi(narrow, static_cast<unsigned char>(*at));
-  }
-  return ~narrow;
+  for (; left > 0; --left, ++at) rest = add_byte(rest, static_cast<unsigned char>(*at));
+  return ~rest;
 }
 
-/// Of its eight bytes, least significant first.
-__attribute__((target("sse4.2"))) std::uint32_t crc32c_word_by_instruction(std::uint32_t crc,
-                                                                           std::uint64_t word) {
-  return ~static_cast<std::uint32_t>(__builtin_ia32_crc32di(static_cast<std::uint32_t>(~crc), word));
+HOLDFAST_WITH_CRC std::uint32_t crc32c_word_by_instruction(std::uint32_t crc, std::uint64_t word) {
+  return ~add_word(~crc, word);
 }
 
 bool by_instruction() {
-  static const bool there_is_one = __builtin_cpu_supports("sse4.2") != 0;
+  static const bool there_is_one = has_instructions();
   return there_is_one;
 }
 #endif
@@ -61,14 +83,14 @@ std::uint32_t crc32c_by_table(std::uint32_t crc, std::string_view bytes) {
 }
 
 std::uint32_t crc32c(std::uint32_t crc, std::string_view bytes) {
-#if defined(__x86_64__)
+#ifdef HOLDFAST_WITH_CRC
   if (by_instruction()) return crc32c_by_instruction(crc, bytes);
 #endif
   return crc32c_by_table(crc, bytes);
 }
 
 std::uint32_t crc32c_number(std::uint32_t crc, std::uint64_t number) {
-#if defined(__x86_64__)
+#ifdef HOLDFAST_WITH_CRC
   if (by_instruction()) return crc32c_word_by_instruction(crc, number);
 #endif
   char bytes[8];

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/blob.h"
+#include "base/large_value.h"
 
 /// How the replicated state becomes rows of plain tables. The tables describe themselves (state/rows.h);
 /// storage creates, writes and reads whatever is described, so a new table needs no new SQL.
@@ -28,7 +29,11 @@ struct TableDescription {
   std::vector<Column> columns;
   std::size_t key_columns;
   std::uint16_t since = 1;  ///< the feature level that brought it
+  /// The column that is empty in a row whose column kValueIdColumn refers to a large value.
+  std::string_view large_column = {};
 };
+
+inline constexpr std::string_view kValueIdColumn = "value_id";
 
 /// Integers are stored as SQLite's signed 64-bit; text and bytes differ only in how the sqlite3 shell shows
 /// them.
@@ -51,7 +56,8 @@ inline std::size_t text_bytes(const Row& row) {
 struct RowChange {
   std::size_t table = 0;  ///< position in the list of descriptions
   bool removed = false;
-  Row cells;  ///< the whole row; only the key columns if removed
+  Row cells;              ///< the whole row; only the key columns if removed
+  LargeValue value = {};  ///< set if the row refers to a value that no history pack brings along
 };
 
 }  // namespace holdfast

@@ -99,12 +99,13 @@ std::optional<std::string> ConfigTable::count_at(const KeyRange& range, Revision
   });
 }
 
-std::optional<std::string> ConfigTable::find_changes(const KeyRange& range, Revision before,
+std::optional<std::string> ConfigTable::find_changes(const KeyRange& range, Revision first, Revision before,
                                                      std::size_t looks, std::size_t most,
                                                      std::vector<PastChange>& found) const {
+  first = std::max(first, keep_from_);
   return look(AllRows(rows_, deleted_, range), looks, [&](const Rows::value_type& row) {
     auto add = [&, left = most](KeyHistory::Step step) mutable {
-      if (step.at < keep_from_ || left == 0) return false;
+      if (step.at < first || left == 0) return false;
       if (step.at < before) {
         found.push_back({row.first, step.at, step.existed});
         --left;
@@ -115,6 +116,17 @@ std::optional<std::string> ConfigTable::find_changes(const KeyRange& range, Revi
     if (history.empty()) add(step_of(row.second.now));
     for (std::size_t i = history.size(); i > 0 && add(history[i - 1]); --i) {
     }
+    return true;
+  });
+}
+
+std::optional<std::string> ConfigTable::find_next_change(const KeyRange& range, Revision from,
+                                                         std::size_t looks, Revision& next) const {
+  return look(AllRows(rows_, deleted_, range), looks, [&](const Rows::value_type& row) {
+    const Revision newest = row.second.now.mod_revision();
+    if (newest < from) return true;
+    const auto step = row.second.history.first_after(from.previous());
+    next = std::min(next, step && !HOLDFAST_SEEDED_BUG(watch_skips_to_the_newest_change) ? step->at : newest);
     return true;
   });
 }

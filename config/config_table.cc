@@ -75,7 +75,8 @@ void ConfigTable::write(Table::iterator row, const Put& put, const KeyValue::Ext
     numbers.version = row->second.now.version() + 1;
   }
   stale_rows_.changed(put.key.size() + put.value.size());
-  KeyValue next = KeyValue::put(put.key, put.value.view(), numbers, now.user, extras);
+  const ValueId id = now.has_value_ids && put.value.size() >= kLargeValueBytes ? ++last_value_id_ : 0;
+  KeyValue next = KeyValue::put(put.key, put.value.view(), numbers, now.user, extras, id);
   if (exists) {
     remember(row->second, next);
     changes.emplace_back(next, replace(row->second, next));
@@ -187,9 +188,8 @@ void ConfigTable::redo(const Change& change) {
     }
     attach(change.lease(), change.key());
   } else if (exists) {
-    if (row->second.now.has_extras()) index_holder(row->second.now, false);
     stale_rows_.erased(row->second.now);
-    key_bytes_ -= memory_bytes(row->second.now);
+    remove_live(row->second.now);
     history_bytes_ -= memory_bytes(row->second.history);
     counts_.erasing(row);
     index_.erasing(row);
@@ -197,17 +197,26 @@ void ConfigTable::redo(const Change& change) {
   }
 }
 
+void ConfigTable::add_live(const KeyValue& key) {
+  key_bytes_ += memory_bytes(key);
+  if (is_unmigrated(key)) ++unmigrated_;
+  if (key.has_extras()) index_holder(key, true);
+}
+
+void ConfigTable::remove_live(const KeyValue& key) {
+  key_bytes_ -= memory_bytes(key);
+  if (is_unmigrated(key)) --unmigrated_;
+  if (key.has_extras()) index_holder(key, false);
+}
+
 KeyValue ConfigTable::replace(Row& row, const KeyValue& next) {
-  key_bytes_ += memory_bytes(next);
-  key_bytes_ -= memory_bytes(row.now);
-  if (row.now.has_extras()) index_holder(row.now, false);
-  if (next.has_extras()) index_holder(next, true);
+  remove_live(row.now);
+  add_live(next);
   return std::exchange(row.now, next);
 }
 
 void ConfigTable::insert(KeyValue row) {
-  key_bytes_ += memory_bytes(row);
-  if (row.has_extras()) index_holder(row, true);
+  add_live(row);
   // What is loaded comes in the order of its keys.
   Table::iterator at;
   if (auto deleted = deleted_.empty() ? Table::node_type() : deleted_.extract(std::string(row.key()))) {
@@ -227,10 +236,9 @@ ConfigTable::Table::const_iterator ConfigTable::erase(Table::const_iterator row,
                                                       std::vector<Change>& changes) {
   KeyValue deletion = KeyValue::deletion(row->first, now.revision, now.time, now.user);
   stale_rows_.erased(row->second.now);
-  key_bytes_ -= memory_bytes(row->second.now);
+  remove_live(row->second.now);
   history_bytes_ += memory_bytes(deletion);
   detach(row->second.now.lease(), row->first);
-  if (row->second.now.has_extras()) index_holder(row->second.now, false);
   counts_.erasing(row);
   index_.erasing(row);
   const auto next = std::next(row);

@@ -68,6 +68,9 @@ class ConfigTable {
  public:
   using Table = Rows;
 
+  /// A row with a larger value may not fit into its page, and would take a whole page for the remainder.
+  static constexpr std::size_t kLargeValueBytes = 768;
+
   ConfigTable() = default;
   ConfigTable(const ConfigTable&) = delete;
   ConfigTable& operator=(const ConfigTable&) = delete;
@@ -111,9 +114,13 @@ class ConfigTable {
                                      std::vector<PastKey>& found) const;
   std::optional<std::string> count_at(const KeyRange& range, Revision at, std::size_t looks,
                                       std::uint64_t& count) const;
-  /// Adds the changes below `before`, of each key the newest `most`.
-  std::optional<std::string> find_changes(const KeyRange& range, Revision before, std::size_t looks,
-                                          std::size_t most, std::vector<PastChange>& found) const;
+  /// Adds the changes from `first` on and below `before`, of each key the newest `most`.
+  std::optional<std::string> find_changes(const KeyRange& range, Revision first, Revision before,
+                                          std::size_t looks, std::size_t most,
+                                          std::vector<PastChange>& found) const;
+  /// Lowers `next` to the revision of the first change at or after `from`.
+  std::optional<std::string> find_next_change(const KeyRange& range, Revision from, std::size_t looks,
+                                              Revision& next) const;
 
   /// Changes below `first` need not be known any more.
   void keep_history_from(Revision first);
@@ -135,6 +142,17 @@ class ConfigTable {
   /// There are no more of them.
   void redone();
 
+  // Large values (config_values.cc).
+
+  ValueId last_value_id() const { return last_value_id_; }
+  /// After redone(): reads the large values of the current keys. Errors: those of `read`; kCorrupt.
+  Result<void> load_values(ValueId last_id, const ValueReader& read);
+  /// Some large values were written without an ID, so the checkpoint stores them with their keys.
+  bool has_values_to_migrate() const { return unmigrated_ > 0; }
+  /// Gives IDs to the next of these values, up to about `most_bytes`. Returns: their keys, which the next
+  /// checkpoint must contain. The result can be empty although values remain.
+  std::vector<KeyValue> migrate_values(std::size_t most_bytes);
+
  private:
   Table::iterator row_of(std::string_view key);
   Table::const_iterator row_of(std::string_view key) const;
@@ -144,6 +162,13 @@ class ConfigTable {
              std::vector<Change>& changes);
   /// Adds the key to by_holder_, or removes it. Requires: key.has_extras().
   void index_holder(const KeyValue& key, bool is_added);
+  static bool is_unmigrated(const KeyValue& key) {
+    return key.text_bytes() >= kLargeValueBytes && key.value().size() >= kLargeValueBytes &&
+           key.value_id() == 0;
+  }
+  /// Update the totals and by_holder_ for a key that becomes live, or is about to be replaced or removed.
+  void add_live(const KeyValue& key);
+  void remove_live(const KeyValue& key);
   /// Requires: there is no such key.
   void insert(KeyValue row);
   /// Changes the value of a live key. Returns: the previous value.
@@ -167,6 +192,9 @@ class ConfigTable {
   std::size_t redone_ = 0;  // changes, when it was loaded
   std::size_t key_bytes_ = 0;
   std::size_t history_bytes_ = 0;
+  ValueId last_value_id_ = 0;
+  std::size_t unmigrated_ = 0;  // live keys
+  std::string migrate_next_;
 };
 
 }  // namespace holdfast::config

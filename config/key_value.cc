@@ -25,11 +25,12 @@ std::string_view truncated(std::string_view user) {
 }  // namespace
 
 KeyValue::KeyValue(std::uint32_t type, std::string_view key, std::string_view user, std::string_view value,
-                   const Numbers& numbers, const Extras* extras)
+                   const Numbers& numbers, const Extras* extras, ValueId value_id)
     : bytes_(Blob::written(
-          kKeyAt + key.size() + user.size() + (extras != nullptr ? sizeof(Extras) : 0) + value.size(),
+          kKeyAt + key.size() + user.size() + (extras != nullptr ? sizeof(Extras) : 0) +
+              (value_id != 0 ? sizeof value_id : 0) + value.size(),
           [&](char* to) {
-            INVARIANT(key.size() < kHasExtras, "a key's size is a 22-bit number");
+            INVARIANT(key.size() < kHasValueId, "a key's size is a 21-bit number");
             new (to) Numbers(numbers);
             const auto head = static_cast<std::uint32_t>(key.size() | user.size() << kUserSizeShift) | type;
             std::memcpy(to + kHeadAt, &head, sizeof head);
@@ -40,18 +41,27 @@ KeyValue::KeyValue(std::uint32_t type, std::string_view key, std::string_view us
               std::memcpy(rest, extras, sizeof(Extras));
               rest += sizeof(Extras);
             }
+            if (value_id != 0) {
+              std::memcpy(rest, &value_id, sizeof value_id);
+              rest += sizeof value_id;
+            }
             value.copy(rest, value.size());
           })) {}
 
 KeyValue KeyValue::put(std::string_view key, std::string_view value, const Numbers& numbers,
-                       std::string_view user, const Extras& extras) {
+                       std::string_view user, const Extras& extras, ValueId value_id) {
   const bool has_extras = extras != Extras{};
-  return KeyValue(has_extras ? kHasExtras : 0, key, truncated(user), value, numbers,
-                  has_extras ? &extras : nullptr);
+  return KeyValue((has_extras ? kHasExtras : 0) | (value_id != 0 ? kHasValueId : 0), key, truncated(user),
+                  value, numbers, has_extras ? &extras : nullptr, value_id);
 }
 
 KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time, std::string_view user) {
-  return KeyValue(kDeletion, key, truncated(user), {}, {{}, at, 0, {}, time}, nullptr);
+  return KeyValue(kDeletion, key, truncated(user), {}, {{}, at, 0, {}, time}, nullptr, 0);
+}
+
+bool operator==(const KeyValue& a, const KeyValue& b) {
+  if (!a || !b || a.value_id() == b.value_id()) return a.bytes_ == b.bytes_;
+  return a.with_value(a.value(), 0).bytes_ == b.with_value(b.value(), 0).bytes_;
 }
 
 }  // namespace holdfast::config

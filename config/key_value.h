@@ -8,6 +8,7 @@
 
 #include "base/blob.h"
 #include "base/ids.h"
+#include "base/large_value.h"
 #include "base/time.h"
 
 namespace holdfast::config {
@@ -39,22 +40,20 @@ class KeyValue {
   /// A longer user name is truncated, because one command can copy the name to a million deleted keys.
   static constexpr std::size_t kMaxUserBytes = 128;
 
-  /// Both copy the bytes. Requires: a key of less than 4 MiB.
+  /// Both copy the bytes. Requires: a key of less than 2 MiB.
   static KeyValue put(std::string_view key, std::string_view value, const Numbers& numbers,
-                      std::string_view user = {}, const Extras& extras = {});
+                      std::string_view user = {}, const Extras& extras = {}, ValueId value_id = 0);
   /// It has no value, and of the numbers only mod_revision and time.
   static KeyValue deletion(std::string_view key, Revision at, WallTime time = {}, std::string_view user = {});
 
   explicit operator bool() const { return !bytes_.empty(); }
   bool is_put() const { return (head() & kDeletion) == 0; }
   std::string_view key() const { return bytes_.view().substr(kKeyAt, key_bytes()); }
-  std::string_view value() const {
-    return bytes_.view().substr(extras_at() + (has_extras() ? sizeof(Extras) : 0));
-  }
+  std::string_view value() const { return bytes_.view().substr(value_id_at() + value_id_bytes()); }
   /// The user who made the put or deletion; empty: none, or not known.
   std::string_view user() const { return {text() + kKeyAt + key_bytes(), user_bytes()}; }
   /// Of key, user and value. None: 0.
-  std::size_t text_bytes() const { return bytes_.empty() ? 0 : bytes_.size() - kKeyAt; }
+  std::size_t text_bytes() const { return bytes_.empty() ? 0 : bytes_.size() - kKeyAt - value_id_bytes(); }
   /// The value, and this with it.
   Blob shared_value() const { return bytes_.part(value()); }
   const Numbers& numbers() const { return *std::launder(reinterpret_cast<const Numbers*>(text())); }
@@ -71,29 +70,45 @@ class KeyValue {
     return extras;
   }
 
-  friend bool operator==(const KeyValue&, const KeyValue&) = default;
+  ValueId value_id() const {
+    ValueId id = 0;
+    if (value_id_bytes() != 0) std::memcpy(&id, text() + value_id_at(), sizeof id);
+    return id;
+  }
+  /// The key was read from a checkpoint, and its large value has not been read yet.
+  bool lacks_value() const { return value_id_bytes() != 0 && value().empty(); }
+  /// A copy of this put.
+  KeyValue with_value(std::string_view value, ValueId id) const {
+    return put(key(), value, numbers(), user(), extras(), id);
+  }
+
+  /// Ignores the IDs of the values.
+  friend bool operator==(const KeyValue& a, const KeyValue& b);
 
  private:
-  // numbers | head | key | user | extras, if any | value
-  // From its highest bit down, the head contains kDeletion, the user's size (8 bits), kHasExtras and
-  // the key's size.
+  // numbers | head | key | user | extras, if any | the value's ID, if any | value
+  // From its highest bit down, the head contains kDeletion, the user's size (8 bits), kHasExtras,
+  // kHasValueId and the key's size.
   static constexpr std::uint32_t kDeletion = 1U << 31;
   static constexpr unsigned kUserSizeShift = 23;
   static constexpr std::uint32_t kHasExtras = 1U << 22;
+  static constexpr std::uint32_t kHasValueId = 1U << 21;
   static constexpr std::size_t kHeadAt = sizeof(Numbers);
   static constexpr std::size_t kKeyAt = kHeadAt + sizeof(std::uint32_t);
 
   KeyValue(std::uint32_t type, std::string_view key, std::string_view user, std::string_view value,
-           const Numbers& numbers, const Extras* extras);
+           const Numbers& numbers, const Extras* extras, ValueId value_id);
   const char* text() const { return bytes_.view().data(); }
   std::uint32_t head() const {
     std::uint32_t head = 0;
     std::memcpy(&head, text() + kHeadAt, sizeof head);
     return head;
   }
-  std::size_t key_bytes() const { return head() & (kHasExtras - 1); }
+  std::size_t key_bytes() const { return head() & (kHasValueId - 1); }
   std::size_t user_bytes() const { return (head() & ~kDeletion) >> kUserSizeShift; }
   std::size_t extras_at() const { return kKeyAt + key_bytes() + user_bytes(); }
+  std::size_t value_id_at() const { return extras_at() + (has_extras() ? sizeof(Extras) : 0); }
+  std::size_t value_id_bytes() const { return (head() & kHasValueId) != 0 ? sizeof(ValueId) : 0; }
 
   Blob bytes_;
 };
@@ -119,6 +134,7 @@ struct Moment {
   Revision revision;
   WallTime time{0};
   std::string_view user = {};  ///< who makes them
+  bool has_value_ids = false;  ///< a large value gets an ID
 };
 
 }  // namespace holdfast::config

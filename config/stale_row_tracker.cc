@@ -38,7 +38,7 @@ std::vector<StaleRowTracker::Taken> StaleRowTracker::take(const Rows& rows, std:
   std::size_t bytes = 0;
   const auto has_room = [&] { return taken.size() < most && bytes < kTakenBytes; };
   const auto take_row = [&](const std::string& key, const KeyValue& row) {
-    newest_taken_ = std::max(newest_taken_, row.mod_revision());
+    written(row);
     bytes += key.size() + row.value().size();
     taken.emplace_back(key, row);
   };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -32,6 +33,8 @@ class StaleRowTracker {
   /// The table was changed: a row was put, of so many bytes, or is about to be erased.
   void changed(std::size_t bytes) { changed_ += {1, bytes}; }
   void erased(const KeyValue& row);
+  /// The checkpoint gets this row.
+  void written(const KeyValue& row) { newest_taken_ = std::max(newest_taken_, row.mod_revision()); }
 
   /// Changes that the rows may lack, and the bytes of their keys and values.
   std::size_t lag() const { return changed_.count + lag_at_begin_.count; }

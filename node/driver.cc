@@ -164,7 +164,10 @@ void Driver::peer_greeted(raft::PeerInfo info) { carry_out(step(raft::PeerGreete
 
 void Driver::peer_lost(MemberId member) { carry_out(step(raft::PeerLost{member})); }
 
-void Driver::space_changed(raft::DiskSpace space) { carry_out(step(raft::SpaceChanged{space})); }
+void Driver::space_changed(raft::DiskSpace space) {
+  own_space_ = space;
+  carry_out(step(raft::SpaceChanged{space}));
+}
 
 void Driver::compact(Index through) {
   const std::optional<raft::Snapshot> base = snapshot_at(through);

@@ -78,6 +78,8 @@ class Driver {
   void peer_lost(MemberId member);
   /// Also tells the log store. Does nothing if it was compacted further already.
   void compact(Index through);
+  /// LogStore::keep_from().
+  void keep_on_disk(Index first) { ports_.log_store.keep_from(first); }
 
   /// While an entry is being applied: steps raft::AnnounceCommit at the end of the slice.
   void announce_commit() { is_commit_urgent_ = true; }
@@ -118,6 +120,7 @@ class Driver {
     return core_.compaction_point(bytes, limit);
   }
   raft::DiskSpace disk_space() const { return core_.disk_space(); }
+  raft::DiskSpace own_disk_space() const { return own_space_; }
   Instant deadline() const { return core_.deadline(); }
   /// Of the entry that is being applied.
   LogTimes::Times log_times() const { return log_times_.applying(); }
@@ -142,6 +145,7 @@ class Driver {
   raft::Core core_;
   std::deque<raft::Entry> committed_;  // not yet applied
   LogTimes log_times_;
+  raft::DiskSpace own_space_ = raft::DiskSpace::kEnough;
   bool held_ = false;
   bool applying_ = false;
   bool is_commit_urgent_ = false;

@@ -30,12 +30,12 @@ void FairTaskQueue::resume() {
 void FairTaskQueue::run() {
   const Instant end = executor_.now() + kMaxTaskTimePerTurn;
   int done = 0;
-  while (!turns_.empty() && may_begin() && done < kMaxTasksPerTurn && (done == 0 || executor_.now() < end)) {
+  while (may_serve_next() && done < kMaxTasksPerTurn && (done == 0 || executor_.now() < end)) {
     done += serve_next(kMaxTasksPerTurn - done);
   }
   forget_idle();
   posted_ = false;
-  if (may_begin()) resume();
+  if (may_serve_next()) resume();
 }
 
 int FairTaskQueue::serve_next(int most) {
@@ -48,7 +48,8 @@ int FairTaskQueue::serve_next(int most) {
   share.is_served = true;  // the tasks may add to any share, this one too
   int done = 0;
   std::size_t cost = 0;
-  for (; done < most && cost < at_a_time_ && !share.tasks.empty() && may_begin(); ++done) {
+  for (; done < most && cost < at_a_time_ && !share.tasks.empty() && (done == 0 || may_begin(share));
+       ++done) {
     Task task = std::move(share.tasks.front());
     share.tasks.pop_front();
     charged_ = 0;

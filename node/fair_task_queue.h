@@ -29,9 +29,10 @@ class FairTaskQueue {
   using Owner = std::uint64_t;
 
   /// `at_a_time`: an owner's tasks are done together up to that cost: what a connection is answered then
-  /// leaves in one piece. `has_room`: may a further task begin? When it says no, resume() must follow once it
-  /// may; empty: always.
-  explicit FairTaskQueue(Executor& executor, std::size_t at_a_time = 1, std::function<bool()> has_room = {})
+  /// leaves in one piece. `has_room`: may a task of that cost begin? When it says no, resume() must follow
+  /// once it may; empty: always.
+  explicit FairTaskQueue(Executor& executor, std::size_t at_a_time = 1,
+                         std::function<bool(std::size_t)> has_room = {})
       : executor_(executor), at_a_time_(at_a_time), has_room_(std::move(has_room)) {}
   FairTaskQueue(const FairTaskQueue&) = delete;
   FairTaskQueue& operator=(const FairTaskQueue&) = delete;
@@ -62,7 +63,10 @@ class FairTaskQueue {
   };
 
   void run();
-  bool may_begin() const { return !has_room_ || has_room_(); }
+  bool may_begin(const Share& share) const { return !has_room_ || has_room_(share.tasks.front().cost); }
+  bool may_serve_next() const {
+    return !turns_.empty() && (!has_room_ || may_begin(shares_.at(turns_.begin()->second)));
+  }
   /// Returns: how many tasks it did.
   int serve_next(int most);
   void advance_clock(std::uint64_t cost);
@@ -70,7 +74,7 @@ class FairTaskQueue {
 
   Executor& executor_;
   const std::size_t at_a_time_;
-  const std::function<bool()> has_room_;
+  const std::function<bool(std::size_t)> has_room_;
   std::unordered_map<Owner, Share> shares_;
   std::set<std::pair<std::uint64_t, Owner>> turns_;  // of those that have tasks, by the next one's end
   std::uint64_t work_time_ = 0;                      // the virtual clock

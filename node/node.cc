@@ -83,6 +83,7 @@ std::uint16_t Node::announced_level() const { return impl_->announced_level_; }
 HistoryLimits Node::history_limits() const { return limits_of(impl_->options_.history, machine()); }
 bool Node::is_stopping() const { return impl_->shutdown_.has_begun(); }
 MemoryStatus Node::memory() const { return impl_->memory_.status(); }
+WritePace Node::write_pace() const { return impl_->checkpointer_.write_pace(); }
 const Counters& Node::counters() const { return impl_->counters_; }
 LogTimes::Times Node::log_times() const { return impl_->driver_.log_times(); }
 

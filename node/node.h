@@ -30,6 +30,7 @@
 #include "node/ports/transport.h"
 #include "node/watch/change_tracker.h"
 #include "node/watch/watch_hub.h"
+#include "node/write_pace.h"
 #include "raft/core.h"
 #include "state/command.h"
 #include "state/machine.h"
@@ -156,6 +157,7 @@ class Node {
   /// What callers and watchers make it hold. Costs a look at each watcher.
   Held held() const;
   MemoryStatus memory() const;
+  WritePace write_pace() const;
   const Counters& counters() const;
   /// Of the entry whose command is being answered.
   LogTimes::Times log_times() const;

@@ -1,6 +1,7 @@
 #include "node/node_impl.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -102,7 +103,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
            options_.history_memory_bytes,
            options_.bounds.checkpoint_backlog_bytes},
           ports.loop, ports.checkpoint_store, *machine_, driver_, ports.logging,
-          [this] { return sender_.needed(); }, [this] { return past_reads_.index().needed(); }),
+          [this] { return needed_by_senders(); }, [this] { return past_reads_.index().needed(); }),
       shutdown_(options_.raft.election_timeout, driver_, proposals_, membership_calls_, checkpointer_,
                 [this](const Error& error) {
                   reads_.fail_all(error);
@@ -110,9 +111,24 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
                   grants_.fail_all(error);
                   leader_waiters_.fail_all(error);
                 }),
+      log_sender_(
+          {options_.raft.max_append_bytes, options_.raft.election_timeout, 2 * options_.raft.election_timeout,
+           options_.snapshot_patience},
+          ports.log_store,
+          [this](Index index) {
+            const std::optional<raft::Snapshot> checkpoint = checkpointer_.snapshot_at(index);
+            return checkpoint ? std::optional(checkpoint->term) : std::nullopt;
+          },
+          std::bind_front(&Impl::send_from_disk, this),
+          [this] {
+            ports_.loop.post(lifetime_.guard([this] {
+              run_sender();
+              settle();
+            }));
+          }),
       sender_(
           sender_options(options_), ports.snapshot_store, ports.logging,
-          [this](Index index) { return driver_.snapshot_at(index); },
+          [this](Index index) { return checkpointer_.snapshot_at(index); },
           [this](MemberId to, raft::InstallSnapshot piece) { driver_.send(to, std::move(piece)); }),
       receiver_(
           ports.snapshot_store, ports.logging,
@@ -158,7 +174,7 @@ void Node::Impl::on_alarm() {
   if (!shutdown_.has_begun()) checkpointer_.run_if_due();
   if (retries_flush()) post_flush();
   check_memory();
-  if (sender_.due() <= now()) run_sender();
+  if (std::min(sender_.due(), log_sender_.due()) <= now()) run_sender();
   disk_.run(now());
   reporter_.report_waiting();
   if (shutdown_.due() <= now()) shutdown_.finish();
@@ -189,10 +205,13 @@ void Node::Impl::receive(raft::Message message) {
       append && message.term >= term_ &&
       driver_.term_at(append->commit).value_or(message.term) < message.term)
     contact_.leader_is_starting(now());
+  if (const auto* reply = std::get_if<raft::AppendReply>(&message.body);
+      reply && !reply->accepted && message.term == term_)
+    log_sender_.rejected(message.from, reply->index);
   driver_.receive(std::move(message));
   notify_leader_waiters();
   // An acknowledgement may complete a snapshot transfer.
-  if (sender_.busy()) run_sender();
+  if (sender_.busy() || log_sender_.busy()) run_sender();
   settle();
 }
 
@@ -584,6 +603,7 @@ void Node::Impl::stop_leading() {
   keep_alives_.fail_all(error);
   grants_.fail_all(error);
   proposals_.refused(error);
+  log_sender_.stop();
   sender_.stop();
   membership_calls_.deposed(now() + options_.raft.election_timeout);
   disk_.stop_leading();
@@ -611,6 +631,23 @@ void Node::Impl::membership_changed(const raft::Membership& membership) {
 }
 
 // --- Snapshots ---
+
+void Node::Impl::run_sender() {
+  const Index newest = checkpointer_.newest();
+  sender_.run(now(), log_sender_.run(now(), driver_.followers(), newest), newest);
+}
+
+std::optional<Index> Node::Impl::needed_by_senders() const {
+  const std::optional<Index> by_snapshot = sender_.needed();
+  const std::optional<Index> by_log = log_sender_.needed();
+  return by_snapshot && by_log ? std::min(by_snapshot, by_log) : std::max(by_snapshot, by_log);
+}
+
+void Node::Impl::send_from_disk(MemberId to, Index previous, Term previous_term,
+                                std::vector<raft::Entry> entries) {
+  driver_.send(to, raft::AppendEntries{previous, previous_term, driver_.status().commit, 0, Index(),
+                                       std::move(entries), driver_.disk_space() != raft::DiskSpace::kEnough});
+}
 
 void Node::Impl::piece_received(MemberId from, raft::InstallSnapshot piece) {
   if (shutdown_.has_begun() || disk_.space().left != raft::DiskSpace::kEnough) return;
@@ -646,10 +683,10 @@ void Node::Impl::replace_machine(const raft::Snapshot& snapshot, state::Machine&
   const Revision before = machine_->revision();
   watches_.replacing(fresh);
   machine_->swap(fresh);
+  past_reads_.index().start();  // before the watches use it
   watches_.replaced(before);
   changes_.reset();
   if (machine_->auth().mode() != auth::Mode::kOff) watches_.wake_all();
-  past_reads_.index().start();
   checkpointer_.replaced();
   comparison_.reset();
   ports_.logging.write(LogLevel::kInfo, "snapshot_installed",
@@ -735,12 +772,12 @@ void Node::Impl::settle() {
   past_reads_.index().run();
   if (shutdown_.is_drained()) shutdown_.finish();
   Instant due = driver_.deadline();
-  for (Instant other :
-       {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
-        membership_calls_.due(), sender_.due(), disk_.due(), shutdown_.due(), founding_wait_.due(),
-        next_probe(), wall_clock_.due(), shutdown_.has_begun() ? kNever : checkpointer_.due(),
-        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
-        retries_flush() ? now() + kRetryPause : kNever}) {
+  for (Instant other : {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(),
+                        watches_.due(), membership_calls_.due(), log_sender_.due(), sender_.due(),
+                        disk_.due(), shutdown_.due(), founding_wait_.due(), next_probe(), wall_clock_.due(),
+                        shutdown_.has_begun() ? kNever : checkpointer_.due(),
+                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
+                        retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);
   }
   // An alarm that is too early stays, because on_alarm() sets the next alarm.

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "node/checkpoint/checkpointer.h"
+#include "node/checkpoint/log_sender.h"
 #include "node/checkpoint/snapshot_receiver.h"
 #include "node/checkpoint/snapshot_sender.h"
 #include "node/disk_guard.h"
@@ -90,7 +91,9 @@ class Node::Impl final : public DriverListener {
 
   // Snapshots.
   void snapshot_needed() override { run_sender(); }
-  void run_sender() { sender_.run(now(), driver_.followers(), checkpointer_.newest()); }
+  void run_sender();
+  std::optional<Index> needed_by_senders() const;
+  void send_from_disk(MemberId to, Index previous, Term previous_term, std::vector<raft::Entry> entries);
   void piece_answered(MemberId from, const raft::InstallReply& reply) override {
     sender_.receive(now(), from, reply);
   }
@@ -151,11 +154,12 @@ class Node::Impl final : public DriverListener {
   LeaderDuties duties_;
   TimelineDuty timeline_{options_.name, *machine_, counters_, ports_.logging};
   FoundingWait founding_wait_{duties_};
-  WatchHub watches_{*machine_, ports_.checkpoint_store, ports_.loop, options_.bounds};
-  ChangeTracker changes_{*machine_};
   PastReads past_reads_{*machine_, ports_.checkpoint_store, ports_.loop};
+  WatchHub watches_{*machine_, ports_.checkpoint_store, ports_.loop, options_.bounds, &past_reads_.index()};
+  ChangeTracker changes_{*machine_};
   Checkpointer checkpointer_;
   Shutdown shutdown_;
+  LogSender log_sender_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
   DiskGuard disk_{options_, *machine_, driver_, sender_, shutdown_, ports_.logging};

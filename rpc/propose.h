@@ -9,7 +9,7 @@
 #include "node/node.h"
 #include "rpc/loop.h"
 #include "rpc/pending.h"
-#include "rpc/write_order.h"
+#include "rpc/write_admission.h"
 
 namespace holdfast::rpc {
 
@@ -29,7 +29,8 @@ inline Error reused_sequence() {
 /// Passes the operations of calls through WriteAdmission into the log. Thread: the loop's.
 class Proposer {
  public:
-  Proposer(Loop& loop, node::Node& node) : loop_(loop), node_(node), admission_(loop) {}
+  Proposer(Loop& loop, node::Node& node)
+      : loop_(loop), node_(node), admission_(loop, [&node] { return node.write_pace(); }) {}
 
   /// Proposes the operation after its admission, unless the call is destroyed first. If the operation takes
   /// effect, `then(Pending, Reply)` runs. Otherwise the call ends with the error.
@@ -44,7 +45,7 @@ class Proposer {
     admission_.wait(connection, bytes,
                     [this, proposal = std::move(proposal), bytes, deadline = loop_.now() + within,
                      pending = std::move(pending), then]() mutable {
-                      if (!pending.is_wanted()) return admission_.done(bytes);
+                      if (!pending.is_wanted()) return admission_.cancel(bytes);
                       const Duration left = std::max<Duration>(deadline - loop_.now(), Duration(0));
                       submit<Reply>(proposal, bytes, left, pending, then);
                     });

@@ -7,49 +7,10 @@
 
 #include "base/callback.h"
 #include "base/ids.h"
-#include "node/fair_task_queue.h"
 #include "node/lifetime.h"
 #include "node/ports/loop.h"
 
 namespace holdfast::rpc {
-
-/// Lets writes into the log. Only a few MiB are on their way to the disks at a time, so that a small write
-/// never waits for long; who sends more waits, and connections get equal shares. Thread: the loop's.
-class WriteAdmission {
- public:
-  explicit WriteAdmission(node::Executor& executor)
-      : waiting_(executor, 1, [this] { return bytes_ < kMaxBytes; }) {}
-
-  /// Returns: true if the write may start now. done() must follow once an admitted write has ended.
-  /// A write with `is_release` passes the waiting writes of other owners.
-  bool try_admit(node::FairTaskQueue::Owner owner, std::size_t bytes, bool is_release) {
-    const bool is_admitted = (waiting_.empty() && bytes_ < kMaxBytes) ||
-                             (is_release && !waiting_.has_tasks(owner) && ++passed_ <= kMaxPassingReleases);
-    if (is_admitted) bytes_ += bytes;
-    return is_admitted;
-  }
-  /// Admits and runs `write` in the owner's turn.
-  void wait(node::FairTaskQueue::Owner owner, std::size_t bytes, Callback<void()> write) {
-    waiting_.add(owner, bytes, [this, bytes, write = std::move(write)]() mutable {
-      bytes_ += bytes;
-      passed_ = 0;
-      write();
-    });
-  }
-  void done(std::size_t bytes) {
-    bytes_ -= bytes;
-    if (!waiting_.empty() && bytes_ < kMaxBytes) waiting_.resume();
-  }
-
- private:
-  static constexpr std::size_t kMaxBytes = 4 << 20;
-  // Limited, so that a flood of releases cannot starve the other writes.
-  static constexpr std::size_t kMaxPassingReleases = 1024;
-
-  std::size_t bytes_ = 0;   // on their way
-  std::size_t passed_ = 0;  // releases since a waiting write was last admitted
-  node::FairTaskQueue waiting_;
-};
 
 /// Keeps the writes of one connection in their order while leadership moves. Sent one after the other to the
 /// same leader they stay in order. So a write is sent only if all earlier ones were sent there before it, or

@@ -28,6 +28,8 @@ struct HistoryChange {
   # What it replaced, if the key was there: kept from feature level 5 on. In this pack, counted from 1, or here.
   replacedAt @8 :UInt32;
   replaced @9 :HistoryChange;
+  # From feature level 12 on: `value` is the ID of a large value, as eight bytes, least significant first.
+  isLarge @10 :Bool;
 }
 
 # Registry metadata and tags: one column each.

@@ -126,7 +126,7 @@ void apply_memory_budget(const MemoryBudget& budget, node::Options& options) {
   options.bounds.proposal_bytes =
       std::min(options.bounds.proposal_bytes, std::max(backlog / 2, limits::kMaxEntryBytes));
   // Checkpoints start early enough that a steady writer rarely has to wait for one.
-  options.checkpoint_after_bytes = std::min(options.checkpoint_after_bytes, backlog / 8);
+  options.checkpoint_after_bytes = std::min(options.checkpoint_after_bytes, backlog / 16);
   options.history_memory_bytes = std::min(options.history_memory_bytes, backlog / 8);
   options.raft.max_bytes_in_flight = std::min(options.raft.max_bytes_in_flight, backlog / 8);
 }

@@ -44,7 +44,7 @@ Revision BackupRows::history_wanted() const {
 }
 
 Result<void> BackupRows::add_history(const Blob& pack) {
-  const auto changes = decode_history(pack);
+  const auto changes = decode_new_values(pack);
   if (!changes) return fail(changes.error());
   for (const config::Change& change : *changes) {
     if (change.revision() < history_wanted()) continue;

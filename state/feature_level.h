@@ -44,6 +44,7 @@ constexpr std::uint16_t kMaintenanceReasons = kClocks;
 constexpr std::uint16_t kTimeline = kClocks;  ///< events of instances, locks and members are recorded
 /// Leases have sequence numbers, and renewals are judged against the claims of their leases.
 constexpr std::uint16_t kLeaseOrder = kJudgedClaimsLevel;
+constexpr std::uint16_t kLargeValues = kLeaseOrder;  ///< a checkpoint stores each large value once
 }  // namespace level
 
 /// The highest level that this version understands.

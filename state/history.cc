@@ -12,6 +12,8 @@ namespace {
 // A row costs a write of its own in the checkpoint, and a reader reads whole rows.
 constexpr std::size_t kPackChanges = 512;
 constexpr std::size_t kPackBytes = 256 * 1024;
+// Without the large values, which a reader reads only if it needs them.
+constexpr std::size_t kStoredPackBytes = 64 * 1024;
 // A step of trim() takes some tens of microseconds.
 constexpr std::size_t kTrimStep = 1024;
 
@@ -20,12 +22,24 @@ constexpr std::size_t kBytesBesideText = sizeof(config::Change) + 48;
 
 std::size_t size_of(const config::Change& change) { return kBytesBesideText + change.text_bytes(); }
 
+std::size_t stored_size_of(const config::Change& change) {
+  const auto large_bytes = [](const config::KeyValue& key) {
+    return key && key.value_id() != 0 ? key.value().size() : 0;
+  };
+  return size_of(change) - large_bytes(change) - large_bytes(change.before);
+}
+
 /// A pack ends with the revision that fills it. Requires: next != end.
 History::Changes::const_iterator end_of_pack(History::Changes::const_iterator next,
                                              History::Changes::const_iterator end) {
   std::size_t bytes = 0;
-  for (std::size_t count = 0; next != end && count < kPackChanges && bytes < kPackBytes; ++count)
-    bytes += size_of(*next++);
+  std::size_t stored_bytes = 0;
+  for (std::size_t count = 0;
+       next != end && count < kPackChanges && bytes < kPackBytes && stored_bytes < kStoredPackBytes;
+       ++count, ++next) {
+    bytes += size_of(*next);
+    stored_bytes += stored_size_of(*next);
+  }
   const Revision last = std::prev(next)->revision();
   return std::find_if(next, end, [last](const config::Change& change) { return change.revision() != last; });
 }
@@ -72,7 +86,13 @@ std::vector<HistoryPack> History::take(std::size_t most_packs) {
     const auto first = changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_begin_);
     const auto end = end_of_pack(first, changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_end_));
     packs.push_back({first->revision(), std::prev(end)->revision(), std::vector<config::Change>(first, end)});
-    frozen_begin_ += packs.back().changes.size();
+    HistoryPack& pack = packs.back();
+    frozen_begin_ += pack.changes.size();
+    for (const config::Change& change : pack.changes) {
+      if (const ValueId id = change.value_id()) pack.values.push_back({id, change.shared_value()});
+    }
+    for (; !replaced_.empty() && replaced_.front().first <= pack.last; replaced_.pop_front())
+      pack.replaced.push_back(replaced_.front().second);
   }
   return packs;
 }

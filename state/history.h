@@ -10,6 +10,7 @@
 
 #include "base/blob.h"
 #include "base/ids.h"
+#include "base/large_value.h"
 #include "base/result.h"
 #include "config/config_table.h"
 #include "lock/lock_table.h"
@@ -29,12 +30,17 @@ struct HistoryPack {
   Revision first;  ///< of its first change
   Revision last;   ///< of its last change
   std::vector<config::Change> changes;
+  std::vector<LargeValue> values = {};  ///< that the changes have written
+  std::vector<ReplacedValue> replaced = {};
 };
 
-/// Returns: schema/snapshot.capnp, HistoryPack. Thread: any.
+/// Returns: schema/snapshot.capnp, HistoryPack, with only the IDs of large values. Thread: any.
 Blob encode_history(const std::vector<config::Change>& changes);
-/// Errors: kCorrupt.
-Result<std::vector<config::Change>> decode_history(const Blob& pack);
+/// Returns: the changes of the keys in `range`. They lack their large values, as do the results of the
+/// functions below. Errors: kCorrupt.
+Result<std::vector<config::Change>> decode_history(const Blob& pack, const config::KeyRange& range = {});
+/// Completes a key that lacks its value. Does nothing for any other key. Errors: those of `read`.
+Result<void> load_value(config::KeyValue& key, const ValueReader& read);
 /// As decode_history(), but without the replaced values, which can be as large as the whole state.
 Result<std::vector<config::Change>> decode_new_values(const Blob& pack);
 
@@ -64,6 +70,8 @@ class History {
   using Changes = std::deque<config::Change>;
 
   void append(config::Change change);
+  /// A change at that revision replaces a large value. Unlike Change::before, this record is always kept.
+  void add_replaced(Revision at, ReplacedValue value) { replaced_.emplace_back(at, value); }
   /// Changes with revision >= `from` that are in memory, in order. Requires: from >= first_in_memory().
   /// Returns: an iterator range, valid until the next append or drop.
   std::pair<Changes::const_iterator, Changes::const_iterator> since(Revision from) const;
@@ -92,6 +100,7 @@ class History {
   bool keeps_too_much() const { return durable_end_ > 0 && durable_bytes_ > keep_bytes_; }
 
   Changes changes_;
+  std::deque<std::pair<Revision, ReplacedValue>> replaced_;  // until take() returns them
   Revision first_in_memory_{1};
   // Positions in changes_: [0, durable_end_) is in a durable checkpoint, [frozen_begin_, frozen_end_) is
   // still to be taken for the next one, and what is behind frozen_end_ belongs to the one after it.

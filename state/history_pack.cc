@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cstring>
 #include <map>
 #include <string>
 
@@ -11,10 +12,19 @@ namespace holdfast::state {
 
 namespace {
 
+std::size_t words_of_value(const config::KeyValue& key) {
+  return key.value_id() != 0 ? 1 : schema::words_of_bytes(key.value());
+}
+
 /// All but the key.
 void write(const config::KeyValue& from, schema::HistoryChange::Builder to) {
   to.setDeleted(!from.is_put());
-  to.setValue(as_data(from.value()));
+  if (const ValueId id = from.value_id()) {
+    to.setIsLarge(true);
+    std::memcpy(to.initValue(sizeof id).begin(), &id, sizeof id);
+  } else {
+    to.setValue(as_data(from.value()));
+  }
   to.setCreateRevision(from.create_revision().value());
   to.setModRevision(from.mod_revision().value());
   to.setVersion(from.version());
@@ -101,10 +111,13 @@ config::KeyValue read(schema::HistoryChange::Reader from, std::string_view key, 
   const std::string_view user = slots.user(slot);
   const WallTime time = time_of(from.getTimeMs());
   if (from.getDeleted()) return config::KeyValue::deletion(key, Revision(from.getModRevision()), time, user);
-  return config::KeyValue::put(key, view_of(from.getValue()),
+  const std::string_view value = view_of(from.getValue());
+  ValueId id = 0;
+  if (from.getIsLarge() && value.size() == sizeof id) std::memcpy(&id, value.data(), sizeof id);
+  return config::KeyValue::put(key, id != 0 ? std::string_view() : value,
                                {Revision(from.getCreateRevision()), Revision(from.getModRevision()),
                                 from.getVersion(), LeaseId(from.getLease()), time},
-                               user, slots.extras(slot));
+                               user, slots.extras(slot), id);
 }
 
 /// Returns: the change that made what the one at `place` replaced; null if it is not among them.
@@ -161,6 +174,10 @@ unsigned place_of(HistoryChanges changes, const config::PastChange& wanted) {
   return changes.size();
 }
 
+tl::unexpected<Error> replaces_later_change() {
+  return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
+}
+
 // To find one change among many of a revision takes looks at their keys.
 constexpr std::size_t kReadsToPick = 256;
 
@@ -174,12 +191,12 @@ Blob encode_history(const std::vector<config::Change>& changes) {
   std::size_t words = 1;  // the list's tag
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const config::Change& change = changes[i];
-    words += kChangeWords + schema::words_of_bytes(change.key()) + schema::words_of_bytes(change.value());
+    words += kChangeWords + schema::words_of_bytes(change.key()) + words_of_value(change);
     slots.set(own_slot(i), change);
     if (!change.before) continue;
     replaced[i] = find_before(changes, i);
     if (replaced[i]) continue;
-    words += kChangeWords + schema::words_of_bytes(change.before.value());
+    words += kChangeWords + words_of_value(change.before);
     slots.set(replaced_slot(i), change.before);
   }
   return written_message<schema::HistoryPack>(words + slots.words(), [&](schema::HistoryPack::Builder pack) {
@@ -198,25 +215,30 @@ Blob encode_history(const std::vector<config::Change>& changes) {
   });
 }
 
-Result<std::vector<config::Change>> decode_history(const Blob& pack) {
+Result<std::vector<config::Change>> decode_history(const Blob& pack, const config::KeyRange& range) {
   using Changes = std::vector<config::Change>;
-  return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Changes> {
-    Changes changes;
-    changes.reserve(from.getChanges().size());
-    const SlotReader slots(from);
-    for (const auto in : from.getChanges()) {
-      const std::size_t place = changes.size();
-      config::Change& change = changes.emplace_back(read(in, view_of(in.getKey()), slots, own_slot(place)));
-      if (const std::uint32_t at = in.getReplacedAt(); at >= changes.size()) {
-        return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
-      } else if (at > 0) {
-        change.before = changes[at - 1];
-      } else if (in.hasReplaced()) {
-        change.before = read(in.getReplaced(), change.key(), slots, replaced_slot(place));
-      }
-    }
-    return changes;
-  });
+  return read_message<schema::HistoryPack>(
+      pack,
+      [&range](schema::HistoryPack::Reader from) -> Result<Changes> {
+        const HistoryChanges all = from.getChanges();
+        const SlotReader slots(from);
+        Changes changes;
+        for (unsigned place = 0; place < all.size(); ++place) {
+          if (!range.contains(view_of(all[place].getKey()))) continue;
+          if (all[place].getReplacedAt() > place) return replaces_later_change();
+          changes.push_back(read_change(all, slots, place));
+        }
+        return changes;
+      },
+      kReadsToPick);
+}
+
+Result<void> load_value(config::KeyValue& key, const ValueReader& read) {
+  if (!key || !key.lacks_value()) return {};
+  const Result<Blob> value = read(key.value_id());
+  if (!value) return fail(value.error());
+  key = key.with_value(value->view(), key.value_id());
+  return {};
 }
 
 Result<std::vector<config::Change>> decode_new_values(const Blob& pack) {
@@ -243,9 +265,7 @@ Result<std::vector<config::Change>> pick_history(const Blob& pack,
         for (std::size_t i = 0; i < wanted.size(); ++i) {
           const unsigned place = place_of(all, wanted[i]);
           if (place == all.size()) continue;
-          if (all[place].getReplacedAt() > place) {
-            return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
-          }
+          if (all[place].getReplacedAt() > place) return replaces_later_change();
           picked[i] = read_change(all, slots, place);
         }
         return picked;

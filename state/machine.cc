@@ -130,6 +130,12 @@ std::vector<Event> Machine::Impl::publish() {
   events.reserve(config_changes.size() + registry_changes.size() + lock_changes.size());
   revision = left_at();
   if (!config_changes.empty()) config_revision = revision;
+  for (const config::Change& change : config_changes) {
+    const config::KeyValue& replaced =
+        HOLDFAST_SEEDED_BUG(compaction_removes_the_new_value) ? change : change.before;
+    if (replaced && replaced.value_id() != 0)
+      history.add_replaced(revision, {replaced.value_id(), replaced.value().size()});
+  }
   leave_out_what_is_too_large();
   if (feature_level >= level::kSecondRelease) history_marks.append(config_changes, time);
   limit_versions();

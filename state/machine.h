@@ -133,6 +133,9 @@ class Machine {
   /// Begins to bring them up, or goes on with it, if that pays now.
   /// Returns: whether take_config_rows() has something to do.
   bool walk_config(Walk walk);
+  /// Makes take_config_rows() also return the rows of about that many bytes of large values that were written
+  /// below level::kLargeValues. Returns: whether there are any.
+  bool migrate_values(std::size_t bytes);
   /// The next ones, at most about `most`; none at the end, and maybe before: is_walking_config() tells.
   std::vector<RowChange> take_config_rows(std::size_t most);
   bool is_walking_config() const;
@@ -158,7 +161,8 @@ class Machine {
   /// The first revision that the rows may lack. Requires: all rows were given.
   Revision history_wanted() const;
   Result<void> load_history(const Blob& pack);
-  Result<void> finish_loading();
+  /// `read_value` is called for the large values of the current keys.
+  Result<void> finish_loading(const ValueReader& read_value = {});
   /// Exchanges all state: whoever refers to this machine sees the other's. What was read from either (tables,
   /// entries, iterators) is void.
   void swap(Machine& other) { impl_.swap(other.impl_); }

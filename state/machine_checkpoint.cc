@@ -28,10 +28,12 @@ constexpr std::size_t kChangesPerRowUnderLoad = 2;
 constexpr std::size_t kLeastUnderLoad = 1 << 18;
 // Whatever the table's size, a start is to make no more of them once more than have so many bytes.
 constexpr std::size_t kMaxStaleBytes = 1 << 30;
-// Nor is so much history to stay, under load, for no other reason than that rows lack it.
+// Nor is so much history to stay, under load, for no other reason than that rows lack it. A large state may
+// hold half of its size, because each walk rewrites most of its pages.
 constexpr std::size_t kMostHeldBytes = 64 << 20;
 // What more of them lack is left to the next start, which takes about as long for it as a walk.
 constexpr std::size_t kMostLast = 100'000;
+constexpr std::size_t kMigratedSliceBytes = 256 << 10;
 
 /// Of so many rows: from which lag on a walk over all of them pays.
 std::size_t least_lag(Machine::Walk walk, std::size_t rows) {
@@ -168,6 +170,7 @@ Machine::Impl::Meta Machine::Impl::meta() const {
     meta.insert({{"auth_mode", static_cast<std::uint64_t>(auth.mode())}, {"auth_revision", auth.revision()}});
   }
   if (feature_level >= level::kTimeline) meta.emplace("event_bytes", timeline.max_bytes());
+  if (config.last_value_id() != 0) meta.emplace("last_value_id", config.last_value_id());
   if (wall_corrections.revision) {
     meta.insert({{"corrected_revision", wall_corrections.revision.value()},
                  {"corrected_newest_ms", count_of(wall_corrections.newest)},
@@ -191,8 +194,9 @@ bool Machine::Impl::walk_config(Walk walk) {
     rows.begin_few(std::move(keys), revision);
     return true;
   }
-  const bool holds_history = rows.through().next() < first_watchable &&
-                             (walk != Walk::kUnderLoad || rows.lag_bytes() >= kMostHeldBytes);
+  const std::size_t most_held = std::max(kMostHeldBytes, config.key_memory_bytes() / 2);
+  const bool holds_history =
+      rows.through().next() < first_watchable && (walk != Walk::kUnderLoad || rows.lag_bytes() >= most_held);
   if (holds_history || rows.lag() >= least_lag(walk, config.all().size()) ||
       rows.lag_bytes() >= kMaxStaleBytes) {
     rows.begin_all(revision);
@@ -200,7 +204,19 @@ bool Machine::Impl::walk_config(Walk walk) {
   return rows.walking();
 }
 
+std::vector<RowChange> Machine::Impl::take_migrated_rows() {
+  std::vector<RowChange> rows;
+  for (config::KeyValue& key : config.migrate_values(std::min(bytes_to_migrate, kMigratedSliceBytes))) {
+    bytes_to_migrate -= std::min(bytes_to_migrate, key.text_bytes());
+    rows.push_back(row_change(kConfigTable, std::string(key.key()), std::optional(key)));
+    rows.back().value = {key.value_id(), key.shared_value()};
+  }
+  if (!config.has_values_to_migrate()) bytes_to_migrate = 0;
+  return rows;
+}
+
 std::vector<RowChange> Machine::Impl::take_config_rows(std::size_t most) {
+  if (bytes_to_migrate > 0) return take_migrated_rows();
   std::vector<RowChange> rows;
   append(rows, kConfigTable, config.take_rows(most));
   return rows;
@@ -349,9 +365,8 @@ Result<void> Machine::Impl::load_history(const Blob& pack) {
   return {};
 }
 
-Result<void> Machine::Impl::finish_loading() {
+Result<void> Machine::Impl::check_meta() {
   const Meta expected = meta();
-  if (loaded_meta_.empty() && leases.all().empty() && config.all().empty()) return {};
   loaded_meta_.try_emplace("feature_level", level::kFirst);  // checkpoints of before there were levels
   const Revision rows = history_wanted().previous();
   loaded_meta_.try_emplace("config_rows_revision", rows.value());  // format 1
@@ -374,6 +389,13 @@ Result<void> Machine::Impl::finish_loading() {
                                        std::to_string(supported) +
                                        "; run the version of Holdfast that wrote it");
   }
+  return {};
+}
+
+Result<void> Machine::Impl::finish_loading(const ValueReader& read_value) {
+  if (loaded_meta_.empty() && leases.all().empty() && config.all().empty()) return {};
+  if (Result<void> known = check_meta(); !known) return known;
+  const Revision rows = history_wanted().previous();
   feature_level = static_cast<std::uint16_t>(loaded_meta_["feature_level"]);
   applied = Index(loaded_meta_["applied_index"]);
   revision = Revision(loaded_meta_["revision"]);
@@ -387,6 +409,7 @@ Result<void> Machine::Impl::finish_loading() {
   config_revision = changed;
   config.loaded(rows, revision);
   config.redone();
+  if (Result<void> read = config.load_values(loaded_meta_["last_value_id"], read_value); !read) return read;
   // Absent below the level that brings them.
   backup_made = loaded_meta_["backup_made"];
   auth.load(std::min(read_enum<auth::Mode>(loaded_meta_["auth_mode"]), auth::Mode::kOn),

@@ -38,17 +38,20 @@ class Machine::Impl : public Tables {
   Result<void> load(std::size_t table, const Row& row);
   Revision history_wanted() const;
   Result<void> load_history(const Blob& pack);
-  Result<void> finish_loading();
+  Result<void> finish_loading(const ValueReader& read_value);
 
   // What comes of the commands, beside the tables.
   RollingDigest digest;
   History history;
-  Revision history_needed{1};  // by the newest checkpoint
+  Revision history_needed{1};        // by the newest checkpoint
+  std::size_t bytes_to_migrate = 0;  // that take_config_rows() still has to return
 
  private:
   // What the frozen checkpoint says of the machine as a whole.
   using Meta = std::map<std::string, std::uint64_t, std::less<>>;
   Meta meta() const;
+  Result<void> check_meta();
+  std::vector<RowChange> take_migrated_rows();
   std::vector<RowChange> frozen_meta_;
   Meta loaded_meta_;
 };

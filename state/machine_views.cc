@@ -44,7 +44,15 @@ std::uint64_t Machine::digest() const { return impl_->digest.value(); }
 
 bool Machine::walk_config(Walk walk) { return impl_->walk_config(walk); }
 std::vector<RowChange> Machine::take_config_rows(std::size_t most) { return impl_->take_config_rows(most); }
-bool Machine::is_walking_config() const { return impl_->config.stale_rows().walking(); }
+bool Machine::migrate_values(std::size_t bytes) {
+  const bool is_due =
+      bytes > 0 && impl_->feature_level >= level::kLargeValues && impl_->config.has_values_to_migrate();
+  impl_->bytes_to_migrate = is_due ? bytes : 0;
+  return is_due;
+}
+bool Machine::is_walking_config() const {
+  return impl_->config.stale_rows().walking() || impl_->bytes_to_migrate > 0;
+}
 Index Machine::freeze() { return impl_->freeze(); }
 std::vector<RowChange> Machine::take_rows(std::size_t most) { return impl_->take_rows(most); }
 std::vector<HistoryPack> Machine::take_history(std::size_t most_packs) {
@@ -68,6 +76,8 @@ std::size_t Machine::rows_pending() const {
 Result<void> Machine::load(std::size_t table, const Row& row) { return impl_->load(table, row); }
 Revision Machine::history_wanted() const { return impl_->history_wanted(); }
 Result<void> Machine::load_history(const Blob& pack) { return impl_->load_history(pack); }
-Result<void> Machine::finish_loading() { return impl_->finish_loading(); }
+Result<void> Machine::finish_loading(const ValueReader& read_value) {
+  return impl_->finish_loading(read_value);
+}
 
 }  // namespace holdfast::state

@@ -203,9 +203,9 @@ void add_cells(Row& row, const lease::Lease& lease) {
 }
 
 void add_cells(Row& row, const config::KeyValue& put) {
-  add(row, put.shared_value(), cell(put.create_revision().value()), cell(put.mod_revision().value()),
-      cell(put.version()), cell(put.lease().value()), cell(put.time()), std::string(put.user()),
-      extras_blob(put));
+  add(row, put.value_id() != 0 ? Blob() : put.shared_value(), cell(put.create_revision().value()),
+      cell(put.mod_revision().value()), cell(put.version()), cell(put.lease().value()), cell(put.time()),
+      std::string(put.user()), extras_blob(put), cell(put.value_id()));
 }
 
 void add_cells(Row& row, const registry::Instance& instance) {
@@ -331,7 +331,8 @@ config::KeyValue read_put(RowReader& row, std::string_view key) {
   numbers.lease = LeaseId(row.number());
   numbers.time = row.time();
   const std::string_view user = row.view();
-  return config::KeyValue::put(key, value, numbers, user, read_extras(row));
+  const config::KeyValue::Extras extras = read_extras(row);
+  return config::KeyValue::put(key, value, numbers, user, extras, row.number());
 }
 
 registry::Instance read_instance(RowReader& row, std::string id) {

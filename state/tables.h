@@ -67,7 +67,8 @@ struct Tables {
   }
   config::Moment config_moment() const {
     const auth::User* const user = author && feature_level >= level::kChangedBy ? auth.find(author) : nullptr;
-    return {at(), wall_time, user != nullptr ? std::string_view(user->name) : std::string_view()};
+    return {at(), wall_time, user != nullptr ? std::string_view(user->name) : std::string_view(),
+            feature_level >= level::kLargeValues};
   }
   catalog::CatalogEditor catalog_editor() {
     return {catalog, registry, registry_moment(), catalog_changes, registry_changes};

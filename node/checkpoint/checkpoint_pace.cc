@@ -28,13 +28,32 @@ void CheckpointPace::frozen() {
   drawn_percent_ = random_.between(100 - options_.spread_percent, 100 + options_.spread_percent);
 }
 
+WritePace write_pace(std::size_t unsaved_bytes, std::size_t window_bytes, Duration checkpoint_time) {
+  // A write counts in the log, and in the history together with the value that it replaces.
+  constexpr std::size_t kCopies = 3;
+  constexpr std::size_t kMaxBurstBytes = 4 << 20;
+  constexpr Duration kMinCheckpointTime = milliseconds(100);
+  // Small writes and locks continue while a checkpoint makes no progress.
+  const std::size_t min_rate = std::max<std::size_t>(window_bytes / 128, 128 << 10);
+
+  const std::size_t burst = std::clamp<std::size_t>(window_bytes / 4 / kCopies, 1, kMaxBurstBytes);
+  if (unsaved_bytes < window_bytes / 4) return {0, burst};
+  const std::size_t room = (window_bytes - std::min(window_bytes, unsaved_bytes)) / kCopies;
+  const std::chrono::duration<double> time = std::max(checkpoint_time, kMinCheckpointTime);
+  return {std::max(static_cast<double>(room) / time.count(), static_cast<double>(min_rate)), burst};
+}
+
 void LogRetention::checkpoint_at(Index checkpoint) {
+  saved_bytes_ = frozen_bytes_;
   if (checkpoint <= marks_.back().checkpoint) return;
   marks_.push_back({checkpoint, bytes_});
   while (marks_.size() > 1 && too_far(marks_[1])) marks_.pop_front();
 }
 
-void LogRetention::start_at(Index checkpoint) { marks_ = {{checkpoint, bytes_}}; }
+void LogRetention::start_at(Index checkpoint) {
+  marks_ = {{checkpoint, bytes_}};
+  saved_bytes_ = frozen_bytes_ = bytes_;
+}
 
 Index LogRetention::through(Index held_by_all, std::optional<Index> served) const {
   const Index checkpoint = marks_.back().checkpoint;

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/time.h"
+#include "node/write_pace.h"
 #include "raft/types.h"
 
 /// When the next checkpoint is due: pure.
@@ -71,6 +72,12 @@ class CheckpointPace {
   std::size_t seen_ = 0;             // of them, when it was last put off
 };
 
+/// Spreads the free part of `window_bytes` over the time that a checkpoint takes. A writer that is faster
+/// than the checkpoints thus slows down gradually, and never has to stop until a checkpoint ends.
+/// `unsaved_bytes`: the memory of the writes that no durable checkpoint contains.
+/// Ref: docs/internals/decisions/0071-write-pacing.md
+WritePace write_pace(std::size_t unsaved_bytes, std::size_t window_bytes, Duration checkpoint_time);
+
 /// How much of the log stays below the newest durable image. What another member lacks is kept for it, so
 /// that a short absence costs no snapshot; but only up to a bound, so that one that is gone for ever costs no
 /// more than that.
@@ -91,6 +98,10 @@ class LogRetention {
   LogRetention(Options options, Index checkpoint) : options_(options), marks_{{checkpoint, 0}} {}
 
   void applied(const raft::Entry& entry) { bytes_ += entry.payload.size() + kEntryBytes; }
+  /// The next checkpoint contains all that was applied so far.
+  void frozen() { frozen_bytes_ = bytes_; }
+  /// Of the entries that no durable checkpoint contains.
+  std::size_t unsaved_bytes() const { return bytes_ - saved_bytes_; }
   /// A new checkpoint is durable.
   void checkpoint_at(Index checkpoint);
   /// The checkpoint came from another member: what was below is gone.
@@ -109,6 +120,8 @@ class LogRetention {
 
   const Options options_;
   std::uint64_t bytes_ = 0;
+  std::uint64_t frozen_bytes_ = 0;
+  std::uint64_t saved_bytes_ = 0;
   // Checkpoints, the newest last. The first is the highest from which on more than bytes_kept would be kept,
   // or the one that this process began with: nothing is known of what lies below that.
   std::deque<Mark> marks_;

@@ -15,10 +15,9 @@ namespace {
 
 // The leader delays all writes while the backlog is full, so a longer time would hold up lock handovers.
 constexpr Duration kStalledAfter = std::chrono::seconds(2);
-// How long a follower may hold up compaction, and therefore writes, after it has received a snapshot.
-constexpr Duration kCatchUpTime = std::chrono::seconds(10);
-// A follower that is silent for this long may be down, so writes do not wait for its snapshot.
-constexpr Duration kMaxReceiverSilence = std::chrono::seconds(3);
+
+// One checkpoint migrates this much, so that the migration of a large state never keeps a disk busy.
+constexpr std::size_t kMigratedBytes = 8 << 20;
 
 // Of a database. A row that does not fit a quarter of one is given some to itself.
 constexpr std::size_t kPageBytes = 4096;
@@ -26,13 +25,7 @@ constexpr std::size_t kPageBytes = 4096;
 /// About what storing the row takes.
 std::size_t stored_bytes(const RowChange& row) {
   const std::size_t bytes = text_bytes(row.cells);
-  return bytes <= kPageBytes / 4 ? bytes : bytes + kPageBytes;
-}
-
-bool has_live_receiver(const std::vector<raft::FollowerStatus>& followers, Instant now) {
-  return std::ranges::any_of(followers, [now](const raft::FollowerStatus& follower) {
-    return follower.pace == raft::Pace::kNeedsSnapshot && now < follower.last_heard + kMaxReceiverSilence;
-  });
+  return (bytes <= kPageBytes / 4 ? bytes : bytes + kPageBytes) + row.value.bytes.size();
 }
 
 }  // namespace
@@ -61,7 +54,7 @@ void Checkpointer::applied(const raft::Entry& entry) {
 
 void Checkpointer::run_if_due() {
   if (state_ != State::kIdle) return;
-  if (is_backlogged()) compact();  // a snapshot transfer may have ended
+  if (is_backlogged()) compact();
   if (is_urgent() || pace_.begins(rows(), loop_.now())) begin();
 }
 
@@ -80,14 +73,17 @@ void Checkpointer::measure_backlog() {
 
 void Checkpointer::begin() {
   using Walk = state::Machine::Walk;
-  pace_.begun(loop_.now());
+  begun_ = loop_.now();
+  pace_.begun(begun_);
   const bool rests = machine_.applied() == checkpoint_index_;
   const Walk walk = store_.is_damaged()  ? Walk::kAll
                     : !finished_.empty() ? Walk::kLast
                     : rests              ? Walk::kAtRest
                     : pace_.is_heavy()   ? Walk::kUnderLoad
                                          : Walk::kAtIntervals;
-  if (machine_.walk_config(walk)) {
+  const bool may_migrate = walk < Walk::kLast && driver_.own_disk_space() == raft::DiskSpace::kEnough;
+  const bool migrates = machine_.migrate_values(may_migrate ? kMigratedBytes : 0);
+  if (machine_.walk_config(walk) || migrates) {
     state_ = State::kWalking;
     walked_ = walked_bytes_ = 0;
     return walk_slice();
@@ -116,6 +112,7 @@ void Checkpointer::wait_for_log() {
   state_ = State::kWaitingForLog;
   frozen_index_ = machine_.freeze();
   pace_.frozen();
+  retention_.frozen();
   writing_ = std::exchange(wanted_, {});
   finishing_ = std::exchange(finished_, {});
   go_on();
@@ -134,7 +131,8 @@ void Checkpointer::take_slice() {
   std::vector<HistoryPack> history;
   for (state::HistoryPack& pack : machine_.take_history(kPacksPerSlice)) {
     history.push_back({pack.first, pack.last,
-                       [changes = std::move(pack.changes)] { return state::encode_history(changes); }});
+                       [changes = std::move(pack.changes)] { return state::encode_history(changes); },
+                       std::move(pack.values), std::move(pack.replaced)});
   }
   if (!rows.empty() || !history.empty()) {
     store_.write(std::move(rows), std::move(history));
@@ -150,6 +148,7 @@ void Checkpointer::checkpoint_durable() {
   trim_history();
   checkpoint_index_ = frozen_index_;
   retention_.checkpoint_at(checkpoint_index_);
+  last_duration_ = loop_.now() - begun_;
   state_ = State::kIdle;
   logging_.write(LogLevel::kDebug, "image_written", {{"index", checkpoint_index_}});
   compact();
@@ -189,29 +188,34 @@ void Checkpointer::drop_history() {
   store_.drop_history(needed);
 }
 
+/// The entries for lagging members leave the memory before they leave the disk, so that they never delay a
+/// write. Ref: node/checkpoint/log_sender.h
 void Checkpointer::compact() {
   const std::optional<Index> served = served_();
-  // The entries that are kept for lagging members must leave room for new entries.
-  const Index needed = driver_.compaction_point(options_.backlog_bytes / 2, compaction_limit(served));
-  const Index through = std::max(retention_.through(driver_.held_by_all(), served), needed);
-  if (through > compacted_) {
-    compacted_ = through;
-    driver_.compact(compacted_);
+  if (!described_.contains(checkpoint_index_)) {
+    if (auto newest = driver_.snapshot_at(checkpoint_index_))
+      described_.emplace(checkpoint_index_, *std::move(newest));
   }
+  described_.erase(described_.begin(),
+                   described_.lower_bound(std::min(served.value_or(checkpoint_index_), checkpoint_index_)));
+
+  const Index through = std::max({compacted_, retention_.through(driver_.held_by_all(), std::nullopt),
+                                  driver_.compaction_point(options_.backlog_bytes / 4, checkpoint_index_)});
+  Index kept_from = retention_.through(driver_.held_by_all(), served);
+  if (kept_from >= through) kept_from = Index(UINT64_MAX);
+  if (std::exchange(kept_from_, kept_from) != kept_from) driver_.keep_on_disk(kept_from);
+  if (std::exchange(compacted_, through) != through) driver_.compact(through);
   measure_backlog();
 }
 
-/// A follower that has installed a snapshot needs the entries that were written during the transfer. Without
-/// them, it would need one snapshot after another for as long as a fast writer runs.
-Index Checkpointer::compaction_limit(std::optional<Index> served) {
-  if (served) {
-    last_served_ = *served;
-    catch_up_until_ = has_live_receiver(driver_.followers(), loop_.now()) ? kNever : loop_.now();
-  } else if (catch_up_until_ == kNever) {
-    catch_up_until_ = loop_.now() + kCatchUpTime;
-  }
-  if (loop_.now() >= catch_up_until_) return checkpoint_index_;
-  return std::min(checkpoint_index_, std::max(last_served_, driver_.held_by_all()));
+std::optional<raft::Snapshot> Checkpointer::snapshot_at(Index index) const {
+  const auto found = described_.find(index);
+  return found != described_.end() ? found->second : driver_.snapshot_at(index);
+}
+
+WritePace Checkpointer::write_pace() const {
+  const Duration elapsed = state_ == State::kIdle ? Duration(0) : loop_.recent() - begun_;
+  return node::write_pace(unsaved_bytes(), window_bytes(), std::max(last_duration_, elapsed));
 }
 
 void Checkpointer::write(Callback<void()> durable) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -43,9 +44,11 @@ class Checkpointer {
     std::size_t backlog_bytes = SIZE_MAX;  ///< Bounds::checkpoint_backlog_bytes
   };
   static constexpr std::size_t kRowsPerSlice = 256;
-  static constexpr std::size_t kPacksPerSlice = 2;
+  static constexpr std::size_t kPacksPerSlice = 4;
+  /// With a larger window, the checkpoints on a slow disk would take minutes.
+  static constexpr std::size_t kMaxWindowBytes = 192 << 20;
 
-  /// A checkpoint at that index is being sent to somebody, whose log must go on from there.
+  /// A follower that is catching up needs the entries after that index.
   using Served = std::function<std::optional<Index>()>;
   /// The lowest revision whose change somebody may read.
   using Read = std::function<Revision()>;
@@ -75,6 +78,9 @@ class Checkpointer {
   void replaced();
   /// Of the newest durable image.
   Index newest() const { return checkpoint_index_; }
+  /// Also describes a checkpoint below the log in memory, as long as a follower may need that checkpoint.
+  std::optional<raft::Snapshot> snapshot_at(Index index) const;
+  WritePace write_pace() const;
   /// When run_if_due() is due.
   Instant due() const {
     if (state_ != State::kIdle) return kNever;
@@ -85,7 +91,7 @@ class Checkpointer {
   enum class Backlog {
     kNormal,
     kFull,     ///< above Options::backlog_bytes
-    kStalled,  ///< full for longer than a checkpoint should take, for example during a snapshot transfer
+    kStalled,  ///< full for longer than a checkpoint should take
   };
   Backlog backlog() const;
 
@@ -93,10 +99,15 @@ class Checkpointer {
   enum class State { kIdle, kWalking, kWaitingForLog, kTaking, kCommitting, kSuspended };
   bool is_backlogged() const { return backlogged_since_ != kNever; }
   bool is_urgent() const {
-    return !wanted_.empty() || (is_backlogged() && machine_.applied() > checkpoint_index_);
+    return !wanted_.empty() || ((is_backlogged() || unsaved_bytes() > window_bytes() / 2) &&
+                                machine_.applied() > checkpoint_index_);
   }
+  std::size_t unsaved_bytes() const {
+    return retention_.unsaved_bytes() + machine_.history().unsaved_bytes();
+  }
+  /// The limit to which write_pace() keeps unsaved_bytes().
+  std::size_t window_bytes() const { return std::min(options_.backlog_bytes / 2, kMaxWindowBytes); }
   void measure_backlog();
-  Index compaction_limit(std::optional<Index> served);
   void begin();
   void walk_slice();
   void wait_for_log();
@@ -130,8 +141,10 @@ class Checkpointer {
   LogRetention retention_;
   Index compacted_;
   Instant backlogged_since_ = kNever;
-  Index last_served_;
-  Instant catch_up_until_;                   // kNever while a snapshot is being sent
+  Index kept_from_{UINT64_MAX};                // as the log store knows
+  std::map<Index, raft::Snapshot> described_;  // the newest checkpoint, and those that a follower may need
+  Instant begun_;
+  Duration last_duration_{0};
   Revision history_needed_{1};               // as the store knows
   Callback<void()> resting_;                 // told instead of the next checkpoint's beginning
   std::vector<Callback<void()>> wanted_;     // wait for the next checkpoint

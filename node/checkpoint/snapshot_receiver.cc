@@ -14,7 +14,7 @@ class MachineLoader final : public CheckpointLoader {
   Result<void> take(std::size_t table, const Row& row) override { return machine.load(table, row); }
   Revision history_wanted() const override { return machine.history_wanted(); }
   Result<void> take_history(const HistoryRow& row) override { return machine.load_history(row.changes); }
-  Result<void> finish() override { return machine.finish_loading(); }
+  Result<void> finish(const ValueReader& read_value) override { return machine.finish_loading(read_value); }
   state::Machine machine;
 };
 

@@ -20,6 +20,7 @@ struct Search {
   std::vector<PastChange> wanted;   // in order of revision
   std::vector<std::size_t> places;  // of each in the result
   std::vector<Change> found;
+  WantedValues values;
   std::size_t next = 0;  // of wanted
   Result<void> outcome;
 
@@ -34,14 +35,25 @@ struct Search {
       outcome = fail(std::move(picked.error()));
       return {};
     }
-    for (Change& change : *picked) found[places[next++]] = std::move(change);
+    for (Change& change : *picked) {
+      if (outcome = load_values(change, values, row); !outcome) return {};
+      found[places[next++]] = std::move(change);
+    }
     return end == wanted.end() ? Revision() : end->at;
   }
 };
 
 }  // namespace
 
-void ChangeFinder::find(std::vector<PastChange> wanted, Callback<void(Result<std::vector<Change>>)> found) {
+Result<void> load_values(Change& change, WantedValues values, const HistoryRow& row) {
+  if ((values.written && !state::load_value(change, row.values)) ||
+      (values.replaced && !state::load_value(change.before, row.values)))
+    return fail(damaged_history(change.revision()));
+  return {};
+}
+
+void ChangeFinder::find(std::vector<PastChange> wanted, WantedValues values,
+                        Callback<void(Result<std::vector<Change>>)> found) {
   std::vector<Change> changes(wanted.size());
   const state::History& history = machine_.history();
   auto search = std::make_shared<Search>();  // owners: the callbacks below, one after the other
@@ -57,6 +69,7 @@ void ChangeFinder::find(std::vector<PastChange> wanted, Callback<void(Result<std
             [&wanted](std::size_t a, std::size_t b) { return wanted[a].at < wanted[b].at; });
   for (const std::size_t place : search->places) search->wanted.push_back(std::move(wanted[place]));
   search->found = std::move(changes);
+  search->values = values;
   store_.visit_history(
       search->wanted.front().at, [search](const HistoryRow& row) { return search->look_at(row); },
       [search, found = std::move(found)]() mutable {

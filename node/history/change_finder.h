@@ -14,6 +14,15 @@
 
 namespace holdfast::node {
 
+/// The large values that are read from the disk. The other keys of a result may lack their values.
+struct WantedValues {
+  bool written = true;
+  bool replaced = true;
+};
+
+/// Reads the wanted values of a change from `row`. Errors: kCorrupt.
+Result<void> load_values(config::Change& change, WantedValues values, const HistoryRow& row);
+
 /// Changes that are known to have been made, with what they replaced: from memory, or from the history's
 /// packs, which are read on the store's thread.
 class ChangeFinder {
@@ -22,7 +31,7 @@ class ChangeFinder {
 
   /// `found`: in the order of `wanted`; one is none if it is not there any more, because the history was
   /// compacted or the machine exchanged meanwhile. It may run at once. Errors: kCorrupt.
-  void find(std::vector<config::PastChange> wanted,
+  void find(std::vector<config::PastChange> wanted, WantedValues values,
             Callback<void(Result<std::vector<config::Change>>)> found);
 
  private:

@@ -44,6 +44,11 @@ class PastIndex {
   Result<void> check(Revision at) const;
   /// Errors: kCorrupt if the index lacks changes from that revision on, because their pack is damaged.
   Result<void> check_intact(Revision from) const;
+  /// The index contains every change at or after that revision.
+  bool is_complete_from(Revision from) const {
+    return exchanges_ > 0 && from >= kept_from_ && from > damaged_through_ &&
+           (!loading_ || from > load_through_);
+  }
   /// Runs `ready` once all changes after `at` are known, at once if they are.
   void when_loaded(Revision at, Callback<void()> ready);
   /// Somebody reads that revision, and is going to read on: it can be read for kPinned from here on.

@@ -18,6 +18,10 @@ using config::PastKey;
 // To go through so many of the newest changes takes less than to go through all keys.
 constexpr std::ptrdiff_t kFewChanges = 1 << 16;
 
+bool is_listed_before(const PastChange& a, const PastChange& b) {
+  return a.at != b.at ? a.at > b.at : a.key < b.key;
+}
+
 tl::unexpected<Error> incomplete() {
   return fail(Errc::kCorrupt, "a change is missing from this member's history");
 }
@@ -62,7 +66,7 @@ void RangeReading::find() {
     if (!key.value) changes.push_back({key.key, key.replaced_at});
   }
   if (changes.empty()) return take();
-  world_.finder.find(std::move(changes),
+  world_.finder.find(std::move(changes), {.written = false},
                      guard([this](Result<std::vector<Change>> replaced) { found(std::move(replaced)); }));
 }
 
@@ -138,6 +142,7 @@ void ChangesReading::start() {
   begin();
   rest_ = wanted_.range;
   found_.clear();
+  oldest_kept_ = {};
   page_ = {};
   bytes_ = asked_ = 0;
   world_.index.when_loaded(Revision(), guard([this] { find(); }));
@@ -149,15 +154,16 @@ void ChangesReading::find() {
   const bool goes_on = wanted_.before && !wanted_.after.empty();
   const Revision end = goes_on ? wanted_.before.next() : wanted_.before ? wanted_.before : kAll;
   // Of a key, one change may have been on the last page.
-  auto next =
-      world_.machine.config().find_changes(rest_, end, kLooksPerTurn, wanted_.most + 1 + goes_on, found_);
-  const Revision first = world_.machine.first_watchable();
+  const Revision first = std::max(world_.machine.first_watchable(), wanted_.first);
+  auto next = world_.machine.config().find_changes(rest_, std::max(first, oldest_kept_), end, kLooksPerTurn,
+                                                   wanted_.most + 1 + goes_on, found_);
   std::erase_if(found_, [&](const PastChange& change) {
     const bool was_on_last_page = goes_on && change.at == wanted_.before && change.key <= wanted_.after;
     return was_on_last_page || change.at < first;
   });
-  keep_newest();
+  if (!next || found_.size() > 2 * wanted_.most) keep_newest();
   if (!next) {
+    std::ranges::sort(found_, is_listed_before);
     const Revision oldest = found_.size() > wanted_.most ? found_.back().at : first;
     if (auto intact = world_.index.check_intact(oldest); !intact) return finish(fail(intact.error()));
     return fetch();
@@ -168,11 +174,11 @@ void ChangesReading::find() {
 
 /// One more than is wanted, to know whether there are more.
 void ChangesReading::keep_newest() {
-  const auto is_before = [](const PastChange& a, const PastChange& b) {
-    return a.at != b.at ? a.at > b.at : a.key < b.key;
-  };
-  std::sort(found_.begin(), found_.end(), is_before);
-  if (found_.size() > wanted_.most + 1) found_.resize(wanted_.most + 1);
+  if (found_.size() <= wanted_.most) return;
+  std::ranges::nth_element(found_, found_.begin() + static_cast<std::ptrdiff_t>(wanted_.most),
+                           is_listed_before);
+  found_.resize(wanted_.most + 1);
+  oldest_kept_ = found_.back().at;
 }
 
 void ChangesReading::fetch() {
@@ -186,6 +192,7 @@ void ChangesReading::fetch() {
   const std::size_t end = std::min(most, asked_ + at_a_time(asked_, bytes_, room));
   const auto first = found_.begin() + static_cast<std::ptrdiff_t>(std::exchange(asked_, end));
   world_.finder.find({first, found_.begin() + static_cast<std::ptrdiff_t>(end)},
+                     {wanted_.has_values, wanted_.has_values},
                      guard([this](Result<std::vector<Change>> changes) { take(std::move(changes)); }));
 }
 

@@ -95,6 +95,7 @@ class ChangesReading final : public PastReading {
   Done done_;
   config::KeyRange rest_;
   std::vector<config::PastChange> found_;  // then in the order of the answer
+  Revision oldest_kept_;                   // an older change does not fit into the page
   std::size_t asked_ = 0;                  // for so many of them
   ChangesPage page_;
   std::size_t bytes_ = 0;

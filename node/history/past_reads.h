@@ -40,6 +40,8 @@ struct PastChanges {
   std::size_t most_bytes = 0;
   /// If not empty: and those of revision `before` whose keys come after this one.
   std::string after = {};
+  Revision first = {};     ///< only those of this revision or a later one
+  bool has_values = true;  ///< false: the changes may lack their values
 };
 struct ChangesPage {
   std::vector<config::Change> changes;

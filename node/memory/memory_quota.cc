@@ -97,9 +97,8 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_
     allowed = fail(Errc::kDiskFull, describe(used) + ", and this write needs " + mebibytes(demand.bytes) +
                                         " more; " + advice(use));
   } else if (is_stalled) {
-    allowed =
-        fail(Errc::kOverloaded, "recent writes fill the memory of " + name_ +
-                                    " until a checkpoint or a snapshot transfer finishes; try again later");
+    allowed = fail(Errc::kOverloaded, "recent writes fill the memory of " + name_ +
+                                          " until a checkpoint finishes; try again later");
   } else if (const auto* const acquire = std::get_if<lock::Acquire>(&command.operation)) {
     allowed = check_lock_records(*acquire, use);
   }

@@ -8,6 +8,7 @@
 #include "base/blob.h"
 #include "base/callback.h"
 #include "base/ids.h"
+#include "base/large_value.h"
 #include "base/result.h"
 #include "base/rows.h"
 
@@ -18,6 +19,7 @@ struct HistoryRow {
   Revision first;
   Revision last;
   Blob changes;
+  ValueReader values = {};  ///< for the large values that the changes refer to; only during a Visit
 
   /// The store cannot read these revisions.
   bool is_damaged() const { return changes.empty(); }
@@ -34,6 +36,8 @@ struct HistoryPack {
   Revision first;
   Revision last;
   std::function<Blob()> changes;
+  std::vector<LargeValue> values = {};       ///< that the changes have written
+  std::vector<ReplacedValue> replaced = {};  ///< removed when this pack is removed
 
   HistoryRow row() const { return {first, last, changes()}; }
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <vector>
 
@@ -21,6 +22,16 @@ class LogStore {
   /// Entries up to `through` (of term `term`) are no longer needed; `at_base` is the membership as of that
   /// entry. In the order of the writes; durable at leisure.
   virtual void compact(Index through, Term term, const raft::Membership& at_base) = 0;
+
+  /// Later compactions leave the entries from `first` on readable, until the store needs their space or the
+  /// process ends. A store may also keep nothing.
+  virtual void keep_from(Index /*first*/) {}
+  /// Reads about `most_bytes` of durable entries from `first` on. `done` runs on the loop, with no entries if
+  /// `first` is gone or damaged.
+  virtual void read_entries(Index /*first*/, std::size_t /*most_bytes*/,
+                            Callback<void(std::vector<raft::Entry>)> done) {
+    done({});
+  }
 };
 
 }  // namespace holdfast::node

@@ -35,7 +35,7 @@ class CheckpointLoader {
   virtual Revision history_wanted() const = 0;
   virtual Result<void> take_history(const HistoryRow& row) = 0;
   /// All was given: is it a whole state? Errors: kCorrupt, like take().
-  virtual Result<void> finish() = 0;
+  virtual Result<void> finish(const ValueReader& read_value) = 0;
 };
 
 /// Checkpoints as files that members send each other. It works on the checkpoint store's thread in short

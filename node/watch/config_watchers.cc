@@ -10,6 +10,8 @@
 #include "base/check.h"
 #include "base/seeded_bug.h"
 #include "node/earliest.h"
+#include "node/history/change_finder.h"
+#include "node/history/past_index.h"
 #include "node/watch/watch_group.h"
 #include "state/history.h"
 
@@ -23,6 +25,8 @@ constexpr Revision kNoRevision(UINT64_MAX);
 // read the history in their own turns, so applying a command never costs changes times watchers.
 constexpr std::size_t kMatchesPerCommand = 32'768;
 constexpr std::size_t kMatchesPerChange = 4;
+// Examining this many keys takes about as long as one read of the history.
+constexpr std::size_t kMaxKeysToSkip = 2048;
 
 /// It replaced something that is not known: older versions did not keep it, or it was too much.
 bool lacks_previous(const ConfigWatchOptions& wanted, const config::Change& change) {
@@ -51,6 +55,7 @@ struct ConfigWatchers::Reading {
   /// missed.
   const Revision covered;
   const Revision from;
+  const std::size_t most_bytes;
   Revision next = from;
   WatchQueue found = {};
   std::size_t bytes = 0;
@@ -65,30 +70,37 @@ struct ConfigWatchers::Reading {
       corrupt = damaged_history(row.first);
       return {};
     }
-    const Result<std::vector<config::Change>> changes = state::decode_history(row.changes);
+    Result<std::vector<config::Change>> changes = state::decode_history(row.changes, wanted.range);
     if (!changes) {
       corrupt = changes.error();
       return {};
     }
-    for (const config::Change& change : *changes) {
+    for (config::Change& change : *changes) {
       if (change.revision() < next || !wanted.wants(change)) continue;
       if (lacks_previous(wanted, change)) {
         lacking = change.revision();
+        return {};
+      }
+      if (Result<void> loaded = load_values(change, {.replaced = wanted.previous}, row); !loaded) {
+        next = change.revision();
+        found.drop_from(next);
+        corrupt = std::move(loaded).error();
         return {};
       }
       found.add(change, wanted.previous && !HOLDFAST_SEEDED_BUG(past_changes_lack_what_they_replaced));
     }
     next = std::max(next, row.last.next());
     bytes += row.changes.size();
-    to_the_end = bytes < kCheckpointReadBytes;
+    to_the_end = std::max(bytes, found.bytes()) < most_bytes;
     return to_the_end ? next : Revision();
   }
 };
 
 ConfigWatchers::ConfigWatchers(const state::Machine& machine, CheckpointStore& checkpoint_store,
-                               const Bounds& bounds, Notify notify)
+                               const PastIndex* index, const Bounds& bounds, Notify notify)
     : machine_(machine),
       checkpoint_store_(checkpoint_store),
+      index_(index),
       bounds_(bounds),
       notify_(std::move(notify)),
       compacted_(machine.first_watchable()) {}
@@ -327,14 +339,30 @@ void ConfigWatchers::release_read(Watcher& watcher) {
   }
 }
 
+/// Moves the watcher to the next change of its keys, if the key index can find that change quickly.
+bool ConfigWatchers::skip_unchanged(Watcher& watcher) const {
+  const bool is_known = index_ != nullptr && (index_->is_complete_from(watcher.next) ||
+                                              HOLDFAST_SEEDED_BUG(watch_trusts_an_incomplete_index));
+  Revision next = machine_.revision().next();
+  if (!is_known ||
+      machine_.config().find_next_change(watcher.wanted.range, watcher.next, kMaxKeysToSkip, next))
+    return false;
+  return std::exchange(watcher.next, next) != next;
+}
+
 void ConfigWatchers::read_checkpoint(WatchId id, Watcher& watcher) {
-  if (watcher.reading_checkpoint || !acquire_read(id, watcher)) return;
-  watcher.reading_checkpoint = true;
+  if (watcher.reading_checkpoint) return;
   // Memory has let go of the revision that it was in.
   watcher.queue.drop_from(watcher.next);
   watcher.looked_at = 0;
-  auto reading = std::make_shared<Reading>(
-      Reading{watcher.wanted, replacements_, machine_.history().first_in_memory(), watcher.next});
+  const bool has_skipped = skip_unchanged(watcher);
+  if (watcher.next >= machine_.history().first_in_memory()) return notify_(id);  // it continues in take()
+  if (!acquire_read(id, watcher)) return;
+  watcher.reading_checkpoint = true;
+  // After a skip, the next change is probably not in the following packs either.
+  auto reading =
+      std::make_shared<Reading>(Reading{watcher.wanted, replacements_, machine_.history().first_in_memory(),
+                                        watcher.next, has_skipped ? 1 : kCheckpointReadBytes});
   checkpoint_store_.visit_history(
       watcher.next, [reading](const HistoryRow& row) { return reading->look_at(row); },
       lifetime_.guard([this, id, reading] { checkpoint_read(id, *reading); }));

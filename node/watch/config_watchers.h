@@ -36,8 +36,8 @@ class ConfigWatchers {
   static constexpr std::size_t kScanSlice = 2048;
   static constexpr std::size_t kCheckpointReadBytes = 256 << 10;
 
-  ConfigWatchers(const state::Machine& machine, CheckpointStore& checkpoint_store, const Bounds& bounds,
-                 Notify notify);
+  ConfigWatchers(const state::Machine& machine, CheckpointStore& checkpoint_store, const PastIndex* index,
+                 const Bounds& bounds, Notify notify);
 
   void open(WatchId id, ConfigWatchOptions options, Instant now);
   bool close(WatchId id);
@@ -87,6 +87,7 @@ class ConfigWatchers {
   /// Returns false if the watcher has to wait for other watchers of its group.
   static bool acquire_read(WatchId id, Watcher& watcher);
   void release_read(Watcher& watcher);
+  bool skip_unchanged(Watcher& watcher) const;
   void read_checkpoint(WatchId id, Watcher& watcher);
   void checkpoint_read(WatchId id, Reading& reading);
   void follow(WatchId id, Watcher& watcher);
@@ -100,6 +101,7 @@ class ConfigWatchers {
 
   const state::Machine& machine_;
   CheckpointStore& checkpoint_store_;
+  const PastIndex* const index_;  // may be null
   const Bounds bounds_;
   Notify notify_;
   std::unordered_map<WatchId, Watcher> watchers_;

@@ -15,9 +15,10 @@ namespace holdfast::node {
 
 class WatchHub::Impl {
  public:
-  Impl(const state::Machine& machine, CheckpointStore& checkpoint_store, Loop& loop, const Bounds& bounds)
+  Impl(const state::Machine& machine, CheckpointStore& checkpoint_store, Loop& loop, const Bounds& bounds,
+       const PastIndex* index)
       : loop_(loop),
-        config_(machine, checkpoint_store, bounds, [this](WatchId id) { notify(id); }),
+        config_(machine, checkpoint_store, index, bounds, [this](WatchId id) { notify(id); }),
         registry_(machine, [this](WatchId id) { notify(id); }),
         claims_(machine, bounds, [this](WatchId id) { notify(id); }) {}
 
@@ -93,8 +94,8 @@ class WatchHub::Impl {
 };
 
 WatchHub::WatchHub(const state::Machine& machine, CheckpointStore& checkpoint_store, Loop& loop,
-                   const Bounds& bounds)
-    : impl_(std::make_unique<Impl>(machine, checkpoint_store, loop, bounds)) {}
+                   const Bounds& bounds, const PastIndex* index)
+    : impl_(std::make_unique<Impl>(machine, checkpoint_store, loop, bounds, index)) {}
 
 WatchHub::~WatchHub() = default;
 

@@ -102,10 +102,13 @@ struct ClaimsBatch {
   std::optional<Revision> snapshot = {};  ///< if set, these are all claims of the group at that revision
 };
 
+class PastIndex;
+
 class WatchHub {
  public:
+  /// With `index`, a watch skips the part of the history in which none of its keys has changed.
   WatchHub(const state::Machine& machine, CheckpointStore& checkpoint_store, Loop& loop,
-           const Bounds& bounds = {});
+           const Bounds& bounds = {}, const PastIndex* index = nullptr);
   ~WatchHub();
 
   /// Another one than all before; none is zero.

@@ -47,10 +47,13 @@ class EventReading : public std::enable_shared_from_this<EventReading> {
     if (!cursor_.has_keys() || !selection.key_range()) return finish(node::ChangesPage());
     if (auto recent = recent_changes(node_.machine(), *selection.key_range(), cursor_))
       return finish(*recent);
-    const std::size_t limit = request_.page && selection.takes_all_keys() ? request_.page->limit : 0;
-    const node::PastChanges wanted{*selection.key_range(), cursor_.before,
-                                   limit == 0 ? kChangesPerRead : std::min(limit, kChangesPerRead),
-                                   limits::kMaxReadPageBytes, cursor_.after_key};
+    const std::size_t limit = request_.page ? request_.page->limit : 0;
+    const std::size_t most = !selection.takes_all_keys() ? kFilteredChangesPerRead
+                             : limit == 0                ? kChangesPerRead
+                                                         : std::min(limit, kChangesPerRead);
+    const node::PastChanges wanted{
+        *selection.key_range(), cursor_.before,       most, limits::kMaxReadPageBytes * 4,
+        cursor_.after_key,      cursor_.after.next(), false};
     reading_ =
         node_.past_reads().read(wanted, [weak = weak_from_this()](const Result<node::ChangesPage>& keys) {
           const auto self = weak.lock();
@@ -66,6 +69,8 @@ class EventReading : public std::enable_shared_from_this<EventReading> {
   }
 
   static constexpr std::size_t kChangesPerRead = 1000;
+  // Each read examines every key of the range, and a filter may reject nearly all changes.
+  static constexpr std::size_t kFilteredChangesPerRead = 10'000;
 
   node::Node& node_;
   const Gate& gate_;

@@ -196,7 +196,8 @@ Result<raft::Restored> load_state(const storage::Identity& identity, storage::Lo
       machine.history_wanted(),
       [&machine](const node::HistoryRow& row) { return machine.load_history(row.changes); });
   if (!redone) return fail(redone.error());
-  if (auto whole = machine.finish_loading(); !whole) return fail(whole.error());
+  const auto whole = machine.finish_loading([&checkpoint](ValueId id) { return checkpoint.load_value(id); });
+  if (!whole) return fail(whole.error());
   return storage::restore(identity, std::move(log), *stands);
 }
 

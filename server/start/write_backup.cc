@@ -37,7 +37,11 @@ class LaterContent final : public Content {
     machine_.freeze();
     for (auto packs = machine_.take_history(kAtOnce); !packs.empty();
          packs = machine_.take_history(kAtOnce)) {
-      for (const state::HistoryPack& pack : packs) {
+      for (state::HistoryPack& pack : packs) {
+        // The checkpoint does not have these values, so they go into the rows.
+        for (config::Change& change : pack.changes) {
+          if (change.value_id() != 0) change = change.with_value(change.value(), 0);
+        }
         if (auto added = add_history(state::encode_history(pack.changes)); !added) return fail(added.error());
       }
     }

@@ -87,10 +87,11 @@ Result<std::string> check_bytes(Connection& file, const std::string& name) {
   if (header.is_in_use()) {
     return fail(Errc::kInvalidArgument, name + " is a member's database file, not a backup" + kMakeOne);
   }
-  if (header.format() > kCheckpointVersion) {
-    return fail(Errc::kNotEnabled,
-                name + " has format " + std::to_string(header.format()) + ", but this version reads format " +
-                    std::to_string(kCheckpointVersion) + "; use the version of Holdfast that created it");
+  if (header.format() > kVersionWithLargeValues) {
+    return fail(Errc::kNotEnabled, name + " has format " + std::to_string(header.format()) +
+                                       ", but this version reads format " +
+                                       std::to_string(kVersionWithLargeValues) +
+                                       "; use the version of Holdfast that created it");
   }
   const std::uint64_t whole = header.database_bytes() + FileDigest::kLineBytes;
   if (size < whole) {
@@ -110,6 +111,10 @@ Result<std::string> check_bytes(Connection& file, const std::string& name) {
 class StoredTable {
  public:
   StoredTable(Connection& file, std::string name) : name_(std::move(name)) {
+    if (Statement(file, "SELECT 1 FROM sqlite_schema WHERE type = 'view' AND name = ?")
+            .bind_text(0, name_)
+            .step())
+      name_ = rows_table_name(name_);
     Statement columns(file, "SELECT name, type, dflt_value IS NOT NULL, pk > 0 FROM pragma_table_info(?)");
     columns.bind_text(0, name_);
     while (columns.step()) {
@@ -137,7 +142,7 @@ class StoredTable {
   }
 
  private:
-  const std::string name_;
+  std::string name_;
   std::deque<std::string> names_;  // that the description refers to
   TableDescription description_{{}, {}, 0};
 };
@@ -149,6 +154,16 @@ Result<void> check_tables(Connection& file, const std::string& name) {
     if (table.digest(file) == TableDigest{tables.number(1), tables.number(2)}) continue;
     return fail(Errc::kCorrupt, name + " is damaged: its table " + std::string(tables.bytes(0)) +
                                     " does not match its digest" + kUseAnother);
+  }
+  std::vector<ValueId> ids = referenced_values(file);
+  std::ranges::sort(ids);
+  LargeValueTable values(file);
+  try {
+    for (const ValueId id : ids) values.read(id);
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;
+    return fail(Errc::kCorrupt,
+                name + " is damaged: a large value is missing or does not match its checksum" + kUseAnother);
   }
   return {};
 }

@@ -1,5 +1,6 @@
 #include "storage/backup/backup_writer.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "storage/backup/backup_file.h"
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/sqlite/failure.h"
+#include "storage/sqlite/pragmas.h"
 
 namespace holdfast::storage {
 namespace {
@@ -67,11 +69,9 @@ std::unique_ptr<CheckpointDatabase> open_source(const BackupOptions& options) {
   return std::make_unique<CheckpointDatabase>(options.checkpoint, options.tables, options.data_id);
 }
 
-Result<void> copy_rows(const BackupOptions& options, BackupContent& content) {
-  if (auto allowed = options.go_on(); !allowed) return allowed;
-  const std::unique_ptr<CheckpointDatabase> checkpoint = open_source(options);
+Result<void> copy_rows(const BackupOptions& options, CheckpointDatabase& checkpoint, BackupContent& content) {
   Target backup(options);
-  auto done = checkpoint->load([&](std::size_t table, const Row& row) -> Result<void> {
+  auto done = checkpoint.load([&](std::size_t table, const Row& row) -> Result<void> {
     const Result<bool> is_kept = content.take(table, row);
     if (!is_kept) return fail(is_kept.error());
     return *is_kept ? backup.add(RowChange{table, false, row}) : Result<void>();
@@ -79,7 +79,7 @@ Result<void> copy_rows(const BackupOptions& options, BackupContent& content) {
   if (done) done = backup.flush();
   if (!done) return done;
   std::size_t unchecked_bytes = 0;
-  done = checkpoint->load_history(content.history_wanted(), [&](const node::HistoryRow& row) -> Result<void> {
+  done = checkpoint.load_history(content.history_wanted(), [&](const node::HistoryRow& row) -> Result<void> {
     if (auto added = content.add_history(row.changes); !added) return added;
     if (content.bytes() >= kChangesBytes) return backup.add(content.take_changes());
     unchecked_bytes += row.changes.size();
@@ -96,9 +96,44 @@ Result<void> copy_rows(const BackupOptions& options, BackupContent& content) {
   return done;
 }
 
+/// Copies the large values that the finished rows refer to. An incomplete backup is discarded, so they are
+/// written without a journal.
+Result<void> copy_values(const BackupOptions& options, CheckpointDatabase& checkpoint) {
+  Connection backup(options.backup.path, options.backup.vfs, kBatchBytes);
+  hold_exclusively(backup);
+  std::vector<ValueId> ids = referenced_values(backup);
+  if (ids.empty()) return {};
+  std::ranges::sort(ids);
+  backup.execute("PRAGMA journal_mode=OFF");
+  LargeValueTable values(backup);
+  Transaction transaction(backup);
+  std::size_t unchecked_bytes = 0;
+  for (const ValueId id : ids) {
+    const Result<Blob> value = checkpoint.read_value(id);
+    if (!value) {
+      const Result<void> allowed = options.go_on();  // a revoked pin explains the error
+      return fail(allowed ? value.error() : allowed.error());
+    }
+    values.add({id, *value});
+    unchecked_bytes += value->size();
+    if (unchecked_bytes < kBatchBytes) continue;
+    unchecked_bytes = 0;
+    if (auto allowed = options.go_on(); !allowed) return allowed;
+  }
+  transaction.commit();
+  return options.go_on();
+}
+
+Result<void> copy_checkpoint(const BackupOptions& options, BackupContent& content) {
+  if (auto allowed = options.go_on(); !allowed) return allowed;
+  const std::unique_ptr<CheckpointDatabase> checkpoint = open_source(options);
+  if (auto copied = copy_rows(options, *checkpoint, content); !copied) return copied;
+  return copy_values(options, *checkpoint);
+}
+
 Result<BackupFacts> write_whole(const BackupOptions& options, BackupContent& content) {
   try {
-    if (auto copied = copy_rows(options, content); !copied) return fail(copied.error());
+    if (auto copied = copy_checkpoint(options, content); !copied) return fail(copied.error());
     seal_backup(options.backup);
     return read_backup(options.backup.path);
   } catch (const DiskFull&) {

@@ -40,9 +40,9 @@ constexpr std::size_t kMostUnsyncedBytes = 512 << 10;
 // In memory at once while a checkpoint is loaded.
 constexpr std::size_t kLoadedHistoryBytes = 1 << 20;
 
-constexpr Format kCheckpointFormat{"checkpoint of the state", kCheckpointId, kCheckpointVersion,
-                                   kCheckpointSchema,         kPageBytes,    kMostUnsyncedBytes,
-                                   Deleted::kErased};
+constexpr Format kCheckpointFormat{
+    "checkpoint of the state", kCheckpointId,    kCheckpointVersion,     kCheckpointSchema, kPageBytes,
+    kMostUnsyncedBytes,        Deleted::kErased, kVersionWithLargeValues};
 
 // The highest feature level that the first release knows: state::level::kFirstRelease.
 constexpr std::uint16_t kLevelOfFirstRelease = 4;
@@ -56,6 +56,7 @@ CheckpointDatabase::CheckpointDatabase(const Location& location, const std::vect
   facts_ = std::make_unique<CheckpointFactsTable>(*connection_, descriptions_);
   committed_ = facts_->read();
   history_ = std::make_unique<HistoryTable>(*connection_, committed_.last_history);
+  values_ = std::make_unique<LargeValueTable>(*connection_);
   erasure_ = std::make_unique<Erasure>(*connection_);
   take_owner(data_id, ownership);
   written_ = committed_;
@@ -71,6 +72,7 @@ CheckpointDatabase::CheckpointDatabase(const Location& location, const std::vect
   facts_ = std::make_unique<CheckpointFactsTable>(*connection_, descriptions_);
   written_ = committed_ = facts_->read();
   history_ = std::make_unique<HistoryTable>(*connection_, committed_.last_history);
+  values_ = std::make_unique<LargeValueTable>(*connection_);
 }
 
 CheckpointDatabase::~CheckpointDatabase() = default;
@@ -99,7 +101,7 @@ void CheckpointDatabase::open_tables() {
   transaction.commit();
   const std::string present = connection_->query(
       "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite_%' "
-      "AND name <> 'history_start'");
+      "AND name NOT IN ('history_start', 'large_values', 'replaced_values')");
   if (present != std::to_string(known)) {
     throw ForeignFormat(
         "the checkpoint \"" + connection_->path() +
@@ -134,6 +136,7 @@ bool CheckpointDatabase::verify(std::size_t most_bytes) {
   if (!std::exchange(verified_.has_started, true)) {
     verified_.history_end = committed_.last_history;
     for (const auto& table : tables_) table->restart_scan();
+    values_->restart_verification();
     drop_cached_pages(*connection_);
     facts_->read();
   }
@@ -142,9 +145,25 @@ bool CheckpointDatabase::verify(std::size_t most_bytes) {
     if (!found) return false;
     require_digest(verified_.tables, *found);
   }
+  if (!values_->verify(most_bytes)) return false;
   const std::vector<node::HistoryRow> packs = read_history(verified_.history.next(), most_bytes);
   verified_.history = packs.empty() ? verified_.history_end : packs.back().last;
   return verified_.history >= verified_.history_end;
+}
+
+void CheckpointDatabase::verify_values(const std::function<bool()>& may_continue) {
+  values_->restart_verification();
+  for (std::size_t budget = kLoadedHistoryBytes; may_continue() && !values_->verify(budget);)
+    budget = kLoadedHistoryBytes;
+}
+
+Result<Blob> CheckpointDatabase::read_value(ValueId id) {
+  try {
+    return values_->read(id);
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;
+    return fail(failure.to_error());
+  }
 }
 
 void CheckpointDatabase::verify_structure() {
@@ -188,24 +207,38 @@ void CheckpointDatabase::abandon() {
   written_ = committed_;
   facts_->rolled_back();
   for (const auto& table : tables_) table->rolled_back();
+  history_->rolled_back();
+  values_->rolled_back();
 }
 
-void CheckpointDatabase::write(const std::vector<RowChange>& rows,
-                               const std::vector<node::HistoryPack>& history) {
+std::uint64_t CheckpointDatabase::write(const std::vector<RowChange>& rows,
+                                        const std::vector<node::HistoryPack>& history) {
   begin_if_needed();
   for (std::span<const RowChange> rest(rows); !rest.empty();) {
     const std::size_t count = ascending(rest);
     const std::size_t table = rest.front().table;
     tables_[table]->write(rest.first(count), written_.digests[table], *erasure_);
+    if (tables_[table]->has_value_ids()) values_->create();
     rest = rest.subspan(count);
   }
+  for (const RowChange& row : rows) {
+    if (row.value.id != 0) values_->add(row.value);
+  }
+  std::uint64_t bytes = 0;
   for (const node::HistoryPack& pack : history) {
     const node::HistoryRow row = pack.row();
     const Revision previous = written_.last_history;
     INVARIANT(row.first > previous && row.first <= row.last, "history only grows at its end");
     history_->add(previous, row);
     written_.last_history = row.last;
+    bytes += row.changes.size();
+    for (const LargeValue& value : pack.values) {
+      values_->add(value);
+      bytes += value.bytes.size();
+    }
+    values_->add_replaced(row.last, pack.replaced);
   }
+  return bytes;
 }
 
 /// Returns: how many of the changes, from the first on, are of one table and in the order of their keys.
@@ -229,6 +262,7 @@ void CheckpointDatabase::commit(Index applied) {
   transaction_->commit();
   transaction_.reset();
   erasure_->done();
+  history_->committed();
   committed_ = written_;
   look_at_pages();
 }
@@ -237,9 +271,35 @@ bool CheckpointDatabase::drop_history(Revision first, std::size_t most_bytes) {
   INVARIANT(!in_transaction(), "history is removed between two checkpoints");
   erasure_->start();
   erasure_->add(most_bytes);
-  const bool dropped = history_->drop(first, most_bytes);
-  if (dropped) look_at_pages();
-  return dropped;
+  try {
+    Transaction transaction(*connection_);
+    if (remove_history(first, most_bytes) == 0) return false;
+    transaction.commit();
+  } catch (const StorageFailure&) {
+    if (!connection_->failed()) abandon();
+    throw;
+  }
+  history_->committed();
+  look_at_pages();
+  return true;
+}
+
+std::uint64_t CheckpointDatabase::drop_history_in_transaction(Revision first, std::size_t most_bytes) {
+  INVARIANT(in_transaction(), "a slice was written");
+  const std::uint64_t removed = remove_history(first, most_bytes);
+  erasure_->add(removed);
+  return removed;
+}
+
+/// All packs go first, so that their values are removed in one batch.
+std::uint64_t CheckpointDatabase::remove_history(Revision first, std::size_t most_bytes) {
+  const std::uint64_t removed = history_->drop(first, most_bytes);
+  return removed > 0 ? removed : values_->remove_replaced(history_->dropped(), most_bytes);
+}
+
+bool CheckpointDatabase::count_history(std::size_t most_packs) {
+  values_->count();
+  return history_->count(committed_.last_history, most_packs);
 }
 
 void CheckpointDatabase::checkpoint_wal(WalCheckpoint mode) {

@@ -14,12 +14,13 @@
 #include "storage/checkpoint/checkpoint_digests.h"
 #include "storage/checkpoint/checkpoint_table.h"
 #include "storage/checkpoint/history_table.h"
+#include "storage/checkpoint/large_value_table.h"
 #include "storage/sqlite/database.h"
 #include "storage/sqlite/erasure.h"
 
 namespace holdfast::storage {
 
-/// What marks a file as a checkpoint, and its format: DO NOT CHANGE THE NUMBER
+/// What marks a file as a checkpoint, and the format of a new one: DO NOT CHANGE THE NUMBER
 /// (docs/internals/formats/log.md).
 inline constexpr std::int32_t kCheckpointId = 0x4866496d;  // "HfIm"
 inline constexpr int kCheckpointVersion = 2;
@@ -59,7 +60,8 @@ class CheckpointDatabase {
   /// Opens or creates. A checkpoint of another data directory (`data_id`) or with other tables is refused.
   CheckpointDatabase(const Location& location, const std::vector<TableDescription>& tables,
                      const std::string& data_id, Ownership ownership = Ownership::kExpected);
-  /// Opens a checkpoint with Access::kImmutable. Only state(), load() and load_history() may be called.
+  /// Opens a checkpoint with Access::kImmutable. Only state(), load(), load_history() and read_value() may be
+  /// called.
   CheckpointDatabase(const Location& location, const std::vector<TableDescription>& tables);
   ~CheckpointDatabase();
   CheckpointDatabase(const CheckpointDatabase&) = delete;
@@ -76,8 +78,17 @@ class CheckpointDatabase {
   Result<void> load_history(Revision from,
                             const std::function<Result<void>(const node::HistoryRow& row)>& take);
 
+  /// Errors: kCorrupt.
+  Result<Blob> read_value(ValueId id);
+  /// Checks every large value against its checksum, until `may_continue` returns false. Throws: as verify().
+  void verify_values(const std::function<bool()>& may_continue);
+
   /// A slice of the next checkpoint, within a transaction that commit() ends.
-  void write(const std::vector<RowChange>& rows, const std::vector<node::HistoryPack>& history);
+  /// Returns: the bytes of its history, including the large values.
+  std::uint64_t write(const std::vector<RowChange>& rows, const std::vector<node::HistoryPack>& history);
+  /// As drop_history(), but within the transaction. Later slices then reuse the freed pages, so that each
+  /// page is written once instead of twice. Returns: the bytes removed.
+  std::uint64_t drop_history_in_transaction(Revision first, std::size_t most_bytes);
   /// Durability: the checkpoint survives power loss when this returns.
   void commit(Index applied);
   bool in_transaction() const { return transaction_ != nullptr; }
@@ -104,9 +115,12 @@ class CheckpointDatabase {
 
   // Between two checkpoints, each in a transaction of its own that is durable when they return.
 
-  /// As HistoryTable.
+  /// Removes about `most_bytes` of the packs that end below `first`, or else of the large values that removed
+  /// packs have replaced. Returns: false if there was nothing to remove.
   bool drop_history(Revision first, std::size_t most_bytes);
-  std::uint64_t history_below(Revision first) { return history_->bytes_below(first); }
+  std::uint64_t history_below(Revision first) {
+    return history_->bytes_below(first) + values_->replaced_bytes_below(first);
+  }
   /// Gives the file system back what is unused, so much at most. Requires: space().can_shrink
   void give_back(std::uint64_t most_bytes);
   /// The file cannot shrink yet. The first release refuses one that can; but the checkpoint, or its open
@@ -126,8 +140,8 @@ class CheckpointDatabase {
   void spare_space() { erasure_->spare_space(); }
 
   /// As HistoryTable::count().
-  bool count_history(std::size_t most_packs) { return history_->count(committed_.last_history, most_packs); }
-  std::uint64_t history_bytes() const { return history_->bytes(); }
+  bool count_history(std::size_t most_packs);
+  std::uint64_t history_bytes() const { return history_->bytes() + values_->replaced_bytes(); }
   /// As of the last commit.
   const CheckpointSpace& space() const { return space_; }
 
@@ -157,6 +171,7 @@ class CheckpointDatabase {
   void require_digest(std::size_t table, const TableDigest& found) const;
   void take_owner(const std::string& data_id, Ownership ownership);
   void begin_if_needed();
+  std::uint64_t remove_history(Revision first, std::size_t most_bytes);
   void require_room_for_wal_pages();
   std::size_t ascending(std::span<const RowChange> changes) const;
   void look_at_pages();
@@ -167,6 +182,7 @@ class CheckpointDatabase {
   std::vector<std::unique_ptr<CheckpointTable>> tables_;  // in the order of the descriptions
   std::unique_ptr<CheckpointFactsTable> facts_;
   std::unique_ptr<HistoryTable> history_;
+  std::unique_ptr<LargeValueTable> values_;
   std::unique_ptr<Erasure> erasure_;
   std::unique_ptr<Transaction> transaction_;
   CheckpointFacts committed_;

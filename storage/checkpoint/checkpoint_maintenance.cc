@@ -22,6 +22,10 @@ constexpr std::uint64_t kMostUnused = 128 << 20;
 // To move so much all the same takes less than to move, during a removal, what is about to be removed.
 constexpr std::uint64_t kMostMovedAfterwards = 96 << 20;
 
+// While checkpoints with this much history follow each other, they remove the old history themselves.
+constexpr std::uint64_t kLargeCheckpointBytes = 2 << 20;
+constexpr int kLooksBetweenLargeCheckpoints = 2;
+
 constexpr std::uint64_t kUnusedAtRest = 1 << 20;
 // Some half a minute: checkpoints that come every few seconds use again what is unused.
 constexpr int kLooksUntilIdle = 30;
@@ -41,8 +45,28 @@ void CheckpointMaintenance::drop_history(Revision first) {
   no_room_to_rewrite_ = false;
 }
 
+void CheckpointMaintenance::slice_written(CheckpointDatabase& checkpoint, std::uint64_t bytes) {
+  written_bytes_ += bytes;
+  if (!was_large_ && written_bytes_ < kLargeCheckpointBytes) return;
+  // A little more than was written, so that a backlog of removals shrinks.
+  const std::uint64_t wanted = written_bytes_ + written_bytes_ / 8;
+  while (removal_ && removed_bytes_ < wanted) {
+    const std::uint64_t removed =
+        checkpoint.drop_history_in_transaction(removal_->first, wanted - removed_bytes_);
+    if (removed == 0) removal_.reset();
+    removed_bytes_ += removed;
+  }
+}
+
+void CheckpointMaintenance::checkpoint_ended(bool is_committed) {
+  if (!is_committed && removed_bytes_ > 0) removal_ = Removal{first_};
+  was_large_ = is_committed && written_bytes_ >= kLargeCheckpointBytes;
+  written_bytes_ = removed_bytes_ = 0;
+}
+
 Maintenance CheckpointMaintenance::advance(CheckpointDatabase& checkpoint, int looks_at_rest) {
   if (checkpoint.count_history(kPacksCounted)) return Maintenance::kMoreNow;
+  if (was_large_ && looks_at_rest <= kLooksBetweenLargeCheckpoints) return Maintenance::kPollLater;
   const CheckpointSpace& space = checkpoint.space();
   const bool is_crowded = space.unused_bytes > most_unused(space);
   if (removal_ && !removal_->is_measured) measure(checkpoint);

@@ -20,6 +20,11 @@ class CheckpointMaintenance {
   /// As node::CheckpointStore::drop_history().
   void drop_history(Revision first);
 
+  /// A slice with `bytes` of history was written. A large checkpoint removes as much history as it writes.
+  /// Throws: StorageFailure.
+  void slice_written(CheckpointDatabase& checkpoint, std::uint64_t bytes);
+  void checkpoint_ended(bool is_committed);
+
   /// Does one slice. `looks_at_rest`: how often kAskAgain has passed without work for the image. Requires:
   /// the checkpoint is not in a transaction, and nobody reads its file. Throws: StorageFailure; after
   /// DiskFull it can be tried again.
@@ -39,6 +44,10 @@ class CheckpointMaintenance {
   Revision first_;  // the highest that drop_history() was given
   std::optional<Removal> removal_;
   bool no_room_to_rewrite_ = false;
+  // Of history, by the open checkpoint.
+  std::uint64_t written_bytes_ = 0;
+  std::uint64_t removed_bytes_ = 0;
+  bool was_large_ = false;  // the last checkpoint
 };
 
 }  // namespace holdfast::storage

@@ -75,6 +75,14 @@ Result<void> SqliteCheckpointStore::load_history(
   }
 }
 
+Result<Blob> SqliteCheckpointStore::load_value(ValueId id) {
+  try {
+    return on_.checkpoint->read_value(id);
+  } catch (const StorageFailure& failure) {
+    return fail(failure.to_error());
+  }
+}
+
 void SqliteCheckpointStore::start() { worker_.start(); }
 void SqliteCheckpointStore::stop() {
   stopped_ = true;
@@ -164,8 +172,10 @@ void SqliteCheckpointStore::accept(HistoryRead& read) {
 void SqliteCheckpointStore::accept(HistoryVisit& visit) {
   Revision wanted = visit.from;
   while (wanted) {
-    const std::vector<node::HistoryRow> rows = rows_or_damage(wanted, 1);
-    wanted = rows.empty() ? Revision() : visit.visit(rows.front());
+    std::vector<node::HistoryRow> rows = rows_or_damage(wanted, 1);
+    if (rows.empty()) break;
+    rows.front().values = [this](ValueId id) { return value_or_damage(id); };
+    wanted = visit.visit(rows.front());
   }
   visit.visit = nullptr;  // what it has found is the loop's
   options_.post(std::move(visit.done));
@@ -176,11 +186,34 @@ std::vector<node::HistoryRow> SqliteCheckpointStore::rows_or_damage(Revision fro
     return rows_of(from, most_bytes);
   } catch (const StorageFailure& failure) {
     if (!failure.is_damage()) throw;
-    if (most_bytes > 1) return rows_or_damage(from, 1);         // the first pack may be intact
-    if (!is_damaged()) on_.checkpoint->restart_verification();  // the current pass may be past the damage
-    verification_.report(fail(failure.to_error()));
+    met_damage(failure.to_error());
+    if (most_bytes > 1) return rows_or_damage(from, 1);  // the first pack may be intact
     return {on_.checkpoint->damaged_pack(from)};
   }
+}
+
+Result<Blob> SqliteCheckpointStore::value_or_damage(ValueId id) {
+  Result<Blob> value;
+  try {
+    value = on_.checkpoint->read_value(id);
+  } catch (const DiskFull&) {
+    if (!met_full_disk()) throw;
+    value = on_.checkpoint->read_value(id);
+  }
+  if (!value) met_damage(value.error());
+  return value;
+}
+
+void SqliteCheckpointStore::met_damage(const Error& error) {
+  if (!is_damaged()) on_.checkpoint->restart_verification();  // the current pass may be past the damage
+  verification_.report(fail(error));
+  if (on_.checkpoint->in_transaction()) roll_back();
+}
+
+void SqliteCheckpointStore::roll_back() {
+  on_.checkpoint->abandon();
+  maintenance_.checkpoint_ended(false);
+  steps_done_ = 0;
 }
 
 /// To read, SQLite may have to write: pages of the open transaction, to make room in memory or because they
@@ -217,10 +250,13 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
 void SqliteCheckpointStore::advance() {
   try {
     while (steps_done_ < steps_.size()) {
+      const auto is_commit = [](const auto& step) { return std::holds_alternative<CheckpointCommit>(step); };
+      if (is_damaged() && std::ranges::none_of(steps_, is_commit)) return;
       auto& step = steps_[steps_done_];
       if (const auto* write = std::get_if<CheckpointWrite>(&step)) {
-        on_.checkpoint->write(write->rows, write->history);
+        const std::uint64_t bytes = on_.checkpoint->write(write->rows, write->history);
         ++steps_done_;
+        remove_old_history(bytes);
         convert_if_due();
       } else {
         carry_out(std::get<CheckpointCommit>(step));
@@ -233,12 +269,21 @@ void SqliteCheckpointStore::advance() {
   }
 }
 
+void SqliteCheckpointStore::remove_old_history(std::uint64_t written_bytes) {
+  if (is_damaged()) return;  // between two checkpoints, a failed removal does no harm
+  try {
+    maintenance_.slice_written(*on_.checkpoint, written_bytes);
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;
+    met_damage(failure.to_error());
+  }
+}
+
 /// Before the first checkpoint that the first release does not read: a cluster's first checkpoint may be
 /// large.
 void SqliteCheckpointStore::convert_if_due() {
   if (!on_.checkpoint->should_convert() || on_.copies.holds_file()) return;
-  on_.checkpoint->abandon();
-  steps_done_ = 0;
+  roll_back();
   on_.checkpoint->begin_shrinkable();
 }
 
@@ -246,6 +291,7 @@ void SqliteCheckpointStore::carry_out(CheckpointCommit& commit) {
   const int before = on_.checkpoint->wal_frames();
   const Instant begun = options_.clock ? options_.clock() : Instant();
   on_.checkpoint->commit(commit.applied);
+  maintenance_.checkpoint_ended(true);
   if (options_.clock) counters_.commits.add(options_.clock() - begun);
   if (options_.space != nullptr) options_.space->report_room();
   const int after = on_.checkpoint->wal_frames();
@@ -257,9 +303,8 @@ void SqliteCheckpointStore::carry_out(CheckpointCommit& commit) {
 /// What was written in vain is given back: the log needs the space more. Returns: false if nobody watches the
 /// space, and nothing would ever go on.
 bool SqliteCheckpointStore::met_full_disk() {
-  on_.checkpoint->abandon();
+  roll_back();
   on_.checkpoint->spare_space();
-  steps_done_ = 0;
   stalled_ = true;
   if (options_.space == nullptr) return false;
   options_.space->report_full();
@@ -301,6 +346,7 @@ void SqliteCheckpointStore::verify_if_due() {
       return true;
     });
     if (!result) return;
+    if (!*result) met_damage(result->error());
     on_.checkpoint->restart_verification();
     for (auto& done : std::exchange(on_.verifying, {})) done(*result);
   } catch (const DiskFull&) {
@@ -326,7 +372,7 @@ Maintenance SqliteCheckpointStore::maintain() {
     }
   } catch (const StorageFailure& failure) {
     if (!failure.is_damage()) throw;
-    verification_.report(fail(failure.to_error()));
+    met_damage(failure.to_error());
   }
   makes_room_ = false;
   return left;

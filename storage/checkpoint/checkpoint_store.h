@@ -89,6 +89,10 @@ using CheckpointJob = std::variant<CheckpointWrite, CheckpointCommit, HistoryRea
 /// On a full disk the open transaction is rolled back and its slices, which are kept until the commit, are
 /// written again when there is space; history is read meanwhile.
 ///
+/// After a statement has met a malformed page, SQLite fails every write of the open transaction. That
+/// transaction is therefore rolled back too. While the file is damaged, the slices wait for their commit and
+/// are then written without a read between them.
+///
 /// Life: open() -> load() -> start() -> ... -> stop().
 class SqliteCheckpointStore final : public node::CheckpointStore, private WorkerDuty<CheckpointJob> {
  public:
@@ -104,6 +108,9 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   /// Then, as CheckpointDatabase::load_history().
   Result<void> load_history(Revision from,
                             const std::function<Result<void>(const node::HistoryRow& row)>& take);
+
+  /// Then, as CheckpointDatabase::read_value(). Errors: kCorrupt, kStorage.
+  Result<Blob> load_value(ValueId id);
 
   void start();
   /// Makes durable what was committed, drops a checkpoint that was not, and ends the thread.
@@ -161,6 +168,10 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   void convert_if_due();
   void carry_out(CheckpointCommit& commit);
   bool met_full_disk();
+  void met_damage(const Error& error);
+  void roll_back();
+  void remove_old_history(std::uint64_t written_bytes);
+  Result<Blob> value_or_damage(ValueId id);
   Maintenance maintain();
   void verify_if_due();
   bool is_quiet() const { return looks_since_work_ >= kLooksUntilQuiet; }

@@ -83,33 +83,45 @@ CheckpointTable::CheckpointTable(Connection& connection, const TableDescription&
 CheckpointTable::~CheckpointTable() = default;
 
 void CheckpointTable::find_stored() {
-  Statement find(connection_, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?");
-  if (!find.bind_text(0, description_.name).step()) return use(0);
+  Statement find(connection_, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name IN (?, ?)");
+  if (!find.bind_text(0, description_.name).bind_text(1, rows_name_).step()) return use(0);
   const std::string sql(find.bytes(0));
   find.reset();
   for (std::size_t columns = description_.columns.size(); columns >= first_columns(description_); --columns) {
-    if (sql == create_table_sql(with_columns(description_, columns))) return use(columns);
+    if (sql == create_table_sql(stored_as(columns))) return use(columns);
   }
   throw ForeignFormat(
       "table " + std::string(description_.name) + " of the checkpoint \"" + connection_.path() +
       "\" does not have the columns that this version expects; run the version of Holdfast that wrote it");
 }
 
+TableDescription CheckpointTable::stored_as(std::size_t columns) const {
+  TableDescription table = with_columns(description_, columns);
+  if (std::ranges::count(table.columns, kValueIdColumn, &Column::name) > 0) table.name = rows_name_;
+  return table;
+}
+
 void CheckpointTable::use(std::size_t columns) {
   statements_.reset();
-  stored_ = with_columns(description_, columns);
+  stored_ = stored_as(columns);
   if (columns > 0) statements_ = std::make_unique<Statements>(connection_, stored_);
 }
 
 void CheckpointTable::widen(std::size_t columns) {
+  const TableDescription wide = stored_as(columns);
+  const std::string name(description_.name);
+  if (has_value_ids()) connection_.execute(("DROP VIEW " + name).c_str());
   if (!exists()) {
-    connection_.execute(create_table_sql(with_columns(description_, columns)).c_str());
+    connection_.execute(create_table_sql(wide).c_str());
   } else {
+    if (wide.name != stored_.name)
+      connection_.execute(("ALTER TABLE " + name + " RENAME TO \"" + rows_name_ + "\"").c_str());
     for (std::size_t added = stored_.columns.size(); added < columns; ++added) {
-      connection_.execute(add_column_sql(description_, description_.columns[added]).c_str());
+      connection_.execute(add_column_sql(wide, wide.columns[added]).c_str());
     }
   }
   use(columns);
+  if (has_value_ids()) connection_.execute(create_view_sql(with_columns(description_, columns)).c_str());
 }
 
 void CheckpointTable::make_room_for(std::span<const RowChange> changes) {

@@ -6,12 +6,14 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 
 #include "base/result.h"
 #include "base/rows.h"
 #include "storage/checkpoint/checkpoint_digests.h"
 #include "storage/sqlite/erasure.h"
 #include "storage/sqlite/sqlite.h"
+#include "storage/sqlite/table_sql.h"
 
 namespace holdfast::storage {
 
@@ -50,6 +52,8 @@ class CheckpointTable {
 
   /// Does the file have it?
   bool exists() const { return statements_ != nullptr; }
+  /// Its rows may refer to large values. The file then has a view under the table's name.
+  bool has_value_ids() const { return stored_.name != description_.name; }
   /// The feature level that brought it.
   std::uint16_t since() const { return description_.since; }
 
@@ -76,12 +80,14 @@ class CheckpointTable {
     TableDigest digest;  // of the rows before it; write() keeps it current
   };
   void find_stored();
+  TableDescription stored_as(std::size_t columns) const;
   void use(std::size_t columns);
   void widen(std::size_t columns);
   void make_room_for(std::span<const RowChange> changes);
 
   Connection& connection_;
   const TableDescription& description_;
+  const std::string rows_name_ = rows_table_name(description_.name);
   TableDescription stored_;                 // the first columns of the description: those that the file has
   std::unique_ptr<Statements> statements_;  // null if the file does not have the table
   std::optional<Scan> scan_;

@@ -19,7 +19,7 @@ constexpr std::size_t kLargePackBytes = 4 << 20;
 /// About what a pack occupies: with its row's other columns, and with what leads from page to page.
 std::uint64_t bytes_in_file(std::uint64_t changes) { return changes + changes / 1024 + 40; }
 
-LargeValue open_pack(Connection& connection, Revision first, Access access) {
+BlobHandle open_pack(Connection& connection, Revision first, Access access) {
   return {connection, "history", "changes", static_cast<std::int64_t>(first.value()), access};
 }
 
@@ -46,7 +46,7 @@ HistoryTable::HistoryTable(Connection& connection, Revision last)
              "WHERE first_revision > ? AND last_revision <= ? ORDER BY first_revision LIMIT ?") {
   read_start();
   Statement newest(connection, "SELECT last_revision FROM history ORDER BY first_revision DESC LIMIT 1");
-  const Revision found = newest.step() ? Revision(newest.number(0)) : dropped_;
+  const Revision found = newest.step() ? Revision(newest.number(0)) : extent_.dropped;
   if (found != last) damaged("its history does not end at the expected revision");
 }
 
@@ -55,8 +55,8 @@ void HistoryTable::damaged(const std::string& what) const { damaged_checkpoint(c
 void HistoryTable::read_start() {
   if (connection_.query("SELECT 1 FROM sqlite_schema WHERE name = 'history_start'").empty()) return;
   Statement start(connection_, "SELECT dropped_revision, checksum FROM history_start WHERE one = 1");
-  if (start.step()) dropped_ = Revision(start.number(0));
-  if (!dropped_ || start.number(1) != crc32c_number(0, dropped_.value())) {
+  if (start.step()) extent_.dropped = Revision(start.number(0));
+  if (!extent_.dropped || start.number(1) != crc32c_number(0, extent_.dropped.value())) {
     damaged("the checksum of the start of its history does not match");
   }
 }
@@ -99,13 +99,13 @@ std::vector<node::HistoryRow> HistoryTable::read(Revision from, Revision last, s
               " does not match");
     }
     // The first row may begin behind `from` only if no row before it could hold that revision.
-    const bool gap = rows.empty() ? row.first > from && previous != dropped_ && previous >= from
+    const bool gap = rows.empty() ? row.first > from && previous != extent_.dropped && previous >= from
                                   : previous != rows.back().last;
     if (gap) damaged("its history has a gap before revision " + std::to_string(row.first.value()));
     bytes += row.changes.size();
     rows.push_back(std::move(row));
   }
-  if (rows.empty() && from <= last && dropped_ < last) damaged("its history is missing");
+  if (rows.empty() && from <= last && extent_.dropped < last) damaged("its history is missing");
   return rows;
 }
 
@@ -120,31 +120,27 @@ Revision HistoryTable::end_of_damage(Revision from, Revision last) {
   return std::max(from, last);
 }
 
-bool HistoryTable::drop(Revision first, std::size_t most_bytes) {
-  Revision dropped = dropped_;
-  Revision counted = counted_;
+std::uint64_t HistoryTable::drop(Revision first, std::size_t most_bytes) {
   std::uint64_t removed = 0;
-  std::uint64_t of_counted = 0;
-  Transaction transaction(connection_);
   while (removed < most_bytes && oldest_.step()) {
     const std::int64_t oldest = oldest_.integer(0);
     const Revision last(oldest_.number(1));
     const std::uint64_t bytes = bytes_in_file(oldest_.number(2));
     oldest_.reset();
     if (last >= first) break;
+    if (!committed_extent_) committed_extent_ = extent_;
     remove_.bind(0, oldest).run();
     removed += bytes;
-    if (last <= counted_) of_counted += bytes;
-    dropped = last;
-    counted = std::max(counted, last);
+    if (last <= extent_.counted) extent_.bytes -= bytes;
+    extent_.dropped = last;
+    extent_.counted = std::max(extent_.counted, last);
   }
-  if (removed == 0) return false;
-  write_start(dropped);
-  transaction.commit();
-  dropped_ = dropped;
-  counted_ = counted;
-  bytes_ -= of_counted;
-  return true;
+  if (removed > 0) write_start(extent_.dropped);
+  return removed;
+}
+
+void HistoryTable::rolled_back() {
+  if (committed_extent_) extent_ = *std::exchange(committed_extent_, std::nullopt);
 }
 
 std::uint64_t HistoryTable::bytes_below(Revision first) {
@@ -156,12 +152,12 @@ std::uint64_t HistoryTable::bytes_below(Revision first) {
 }
 
 bool HistoryTable::count(Revision last, std::size_t most_packs) {
-  if (counted_ >= last) return false;
+  if (extent_.counted >= last) return false;
   std::size_t packs = 0;
-  sizes_.bind_number(0, counted_.value()).bind_number(1, last.value()).bind_number(2, most_packs);
+  sizes_.bind_number(0, extent_.counted.value()).bind_number(1, last.value()).bind_number(2, most_packs);
   for (; sizes_.step(); ++packs) {
-    counted_ = Revision(sizes_.number(0));
-    bytes_ += bytes_in_file(sizes_.number(1));
+    extent_.counted = Revision(sizes_.number(0));
+    extent_.bytes += bytes_in_file(sizes_.number(1));
   }
   return packs == most_packs;
 }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
@@ -27,9 +28,13 @@ class HistoryTable {
   /// Where the damage ends that has made read() fail at `from`: before the next pack, or else at `last`.
   Revision end_of_damage(Revision from, Revision last);
 
-  /// Removes packs that end below `first`, the oldest first, of about `most_bytes` in all, but at least one,
-  /// in a transaction of its own. Returns: false if there was none.
-  bool drop(Revision first, std::size_t most_bytes);
+  /// Removes packs that end below `first`, the oldest first, of about `most_bytes` in all, but at least one.
+  /// Requires: a transaction. Returns: the bytes removed; zero if there was none.
+  std::uint64_t drop(Revision first, std::size_t most_bytes);
+  /// The last revision of the last pack that was removed; zero if none was.
+  Revision dropped() const { return extent_.dropped; }
+  void committed() { committed_extent_.reset(); }
+  void rolled_back();
 
   /// About what the packs occupy that begin below `first`, or less, if they are very many.
   std::uint64_t bytes_below(Revision first);
@@ -38,7 +43,7 @@ class HistoryTable {
   /// there are more.
   bool count(Revision last, std::size_t most_packs);
   /// What was counted, in bytes of the file.
-  std::uint64_t bytes() const { return bytes_; }
+  std::uint64_t bytes() const { return extent_.bytes; }
 
  private:
   [[noreturn]] void damaged(const std::string& what) const;
@@ -47,9 +52,13 @@ class HistoryTable {
 
   Connection& connection_;
   Statement add_, read_, oldest_, remove_, sizes_;
-  Revision dropped_;  // the last revision of the last pack that was removed; zero if none was
-  Revision counted_;  // the last revision of the last pack that was counted
-  std::uint64_t bytes_ = 0;
+  struct Extent {
+    Revision dropped;
+    Revision counted;  // the last revision of the last pack that was counted
+    std::uint64_t bytes = 0;
+  };
+  Extent extent_;
+  std::optional<Extent> committed_extent_;  // set while the open transaction has removed packs
 };
 
 }  // namespace holdfast::storage

@@ -142,7 +142,13 @@ Result<std::unique_ptr<CheckpointDatabase>> IncomingSnapshot::open(const raft::S
         return row.last < wanted ? Result<void>() : into.take_history(row);
       });
     }
-    if (loaded) loaded = into.finish();
+    if (loaded) checkpoint->verify_values([this] { return !broken_off(); });
+    if (loaded) {
+      loaded = into.finish([&](ValueId id) -> Result<Blob> {
+        if (broken_off()) return fail(stopping());
+        return checkpoint->read_value(id);
+      });
+    }
     if (!loaded) return fail(loaded.error());
     return checkpoint;
   } catch (const ForeignFormat& foreign) {

@@ -63,6 +63,8 @@ constexpr const char* kLogSchema = R"(
   ) STRICT, WITHOUT ROWID;
 )";
 
+constexpr std::size_t kEntryBytes = 32;
+
 // "HfLg"
 constexpr Format kLogFormat{"log", 0x48664c67, 6, kLogSchema, kLogPageBytes};
 
@@ -128,7 +130,8 @@ std::vector<raft::Entry> LogDatabase::read_entries() {
                                        std::to_string(pack.first.value()) + " does not match");
     }
     last_chain_ = pack.chain;
-    unpack(pack, entries);
+    last_index_ = pack.last;
+    unpack(pack, state_.base_index.next(), entries);
   });
   if (last_index_ < state_.base_index) {
     damaged(connection_->path(), "entry " + std::to_string(last_index_.next().value()) + " is missing");
@@ -136,19 +139,42 @@ std::vector<raft::Entry> LogDatabase::read_entries() {
   return entries;
 }
 
-/// Those above the base are added to `entries`.
-void LogDatabase::unpack(const LogPack& pack, std::vector<raft::Entry>& entries) {
+/// Adds the entries from `first` on to `entries`.
+void LogDatabase::unpack(const LogPack& pack, Index first, std::vector<raft::Entry>& entries) const {
   PackReader reader(pack.entries);
+  Index index = pack.first.previous();
   while (const std::optional<PackedEntry> packed = reader.next()) {
-    last_index_ = last_index_.next();
-    if (last_index_ <= state_.base_index) continue;
-    raft::Entry entry{pack.term, last_index_, packed->kind, {}};
+    index = index.next();
+    if (index < first) continue;
+    raft::Entry entry{pack.term, index, packed->kind, {}};
     take_payload(entry, packed->payload);
     entries.push_back(std::move(entry));
   }
-  if (!reader.at_end() || last_index_ != pack.last) {
+  if (!reader.at_end() || index != pack.last) {
     damaged(connection_->path(), "the entries from " + std::to_string(pack.first.value()) + " to " +
                                      std::to_string(pack.last.value()) + " are missing from their row");
+  }
+}
+
+std::vector<raft::Entry> LogDatabase::read(Index first, std::size_t most_bytes) {
+  std::vector<raft::Entry> entries;
+  std::optional<LogPack> pack = table_->find(first);
+  if (!pack || pack->last < first) return entries;
+  const std::optional<LogPack> before = table_->find(pack->first.previous());
+  if (!before && pack->first != oldest_pack_) return entries;
+  std::uint32_t chain = before ? before->chain : oldest_chain_;
+  for (std::size_t bytes = 0;;) {
+    if (chain_of(*pack, chain) != pack->chain)
+      damaged(connection_->path(),
+              "the checksum of entry " + std::to_string(pack->first.value()) + " does not match");
+    chain = pack->chain;
+    unpack(*pack, first, entries);
+    // A message also counts some bytes for each entry.
+    bytes += pack->entries.size() + kEntryBytes * (pack->last.value() - pack->first.value() + 1);
+    if (bytes >= most_bytes || pack->last >= last_index_) return entries;
+    const Index next = pack->last.next();
+    pack = table_->find(next);
+    if (!pack || pack->first != next || bytes + pack->entries.size() > most_bytes) return entries;
   }
 }
 
@@ -188,6 +214,7 @@ LogContents LogDatabase::load() {
   if (state_.base_index) contents.base_membership = state_.base_membership;
   contents.checkpoint_file = state_.checkpoint_file;
   table_->look(state_.base_pack);
+  release_kept();
   contents.entries = read_entries();
   mark_ = mark_table_->read();
   require_marked(contents.entries);
@@ -379,7 +406,22 @@ void LogDatabase::compact(Index through, Term term, const raft::Membership& at_b
   state_.base_term = term;
   state_.base_membership = at_base;
   state_table_->write(state_);
+  release_packs();
+}
+
+void LogDatabase::keep_from(Index first) {
+  keep_from_ = first;
+  release_packs();
+}
+
+void LogDatabase::release_packs() {
+  keep_from_ < state_.base_pack ? table_->release_before_entry(keep_from_) : release_kept();
+}
+
+void LogDatabase::release_kept() {
   table_->release_below(state_.base_pack);
+  oldest_pack_ = state_.base_pack;
+  oldest_chain_ = state_.base_chain;
 }
 
 void LogDatabase::install(const raft::Snapshot& at, const std::string& checkpoint_file) {
@@ -404,7 +446,7 @@ void LogDatabase::install(const raft::Snapshot& at, const std::string& checkpoin
   state_.base_membership = at.membership;
   state_.checkpoint_file = checkpoint_file;
   state_table_->write(state_);
-  table_->release_below(state_.base_pack);
+  release_kept();
 }
 
 void LogDatabase::commit() {
@@ -423,6 +465,7 @@ void LogDatabase::rollback() {
   state_ = state_table_->read();
   mark_ = mark_table_->read();
   table_->look(state_.base_pack);
+  release_kept();
   last_index_ = state_.base_index;
   last_chain_ = state_.base_chain;
   if (const std::optional<LogPack> last = table_->last()) {

@@ -70,6 +70,14 @@ class LogDatabase {
   /// `at`. What lies behind stays if the log holds the entry `at` itself; else all of it goes. Requires:
   /// above the base.
   void install(const raft::Snapshot& at, const std::string& checkpoint_file);
+  /// As node::LogStore::keep_from(). The stored base moves as usual, but new packs do not overwrite the kept
+  /// packs. A restart therefore finds nothing unusual.
+  void keep_from(Index first);
+  std::uint64_t kept_bytes() const { return table_->bytes_below(state_.base_pack); }
+  void release_kept();
+  /// As node::LogStore::read_entries(). Throws: StorageFailure with kCorrupt, after which the object stays
+  /// usable. Requires: no transaction.
+  std::vector<raft::Entry> read(Index first, std::size_t most_bytes);
   /// Durability: what was written since begin() survives power loss when this returns.
   void commit();
   /// Drops what was written since begin(), if anything; after DiskFull. Everything stands as it is stored.
@@ -103,7 +111,8 @@ class LogDatabase {
  private:
   void require_tables_named();
   std::vector<raft::Entry> read_entries();
-  void unpack(const LogPack& pack, std::vector<raft::Entry>& entries);
+  void unpack(const LogPack& pack, Index first, std::vector<raft::Entry>& entries) const;
+  void release_packs();
   void take_payload(raft::Entry& entry, std::string_view payload) const;
   void require_marked(const std::vector<raft::Entry>& entries) const;
 
@@ -135,7 +144,11 @@ class LogDatabase {
   LogMark mark_;
   Index last_index_;
   std::uint32_t last_chain_ = 0;  // of the pack before `pack_`
-  LogPack pack_;                  // being filled, from transaction to transaction; its `last` is stored
+  Index keep_from_{UINT64_MAX};
+  // The base's pack, and the chain before that pack, when nothing was kept.
+  Index oldest_pack_;
+  std::uint32_t oldest_chain_ = 0;
+  LogPack pack_;  // being filled, from transaction to transaction; its `last` is stored
 };
 
 }  // namespace holdfast::storage

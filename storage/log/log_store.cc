@@ -1,7 +1,6 @@
 #include "storage/log/log_store.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace holdfast::storage {
@@ -97,6 +96,13 @@ void SqliteLogStore::compact(Index through, Term term, const raft::Membership& a
   worker_.add(LogJob{LogCompaction{{through, term, at_base}}, {}});
 }
 
+void SqliteLogStore::keep_from(Index first) { worker_.add(LogJob{LogKeeping{first}, {}}); }
+
+void SqliteLogStore::read_entries(Index first, std::size_t most_bytes,
+                                  Callback<void(std::vector<raft::Entry>)> done) {
+  worker_.add(LogJob{LogRead{first, most_bytes, std::move(done)}, {}});
+}
+
 void SqliteLogStore::install(raft::Snapshot at, std::string checkpoint_file, Callback<void()> durable) {
   worker_.add(LogJob{LogInstallation{std::move(at), std::move(checkpoint_file)}, std::move(durable)});
 }
@@ -106,6 +112,22 @@ void SqliteLogStore::carry_out(const LogWrite& write) { database_.write(write.ha
 void SqliteLogStore::carry_out(const LogCompaction& compaction) {
   const raft::Snapshot& base = compaction.base;
   database_.compact(base.index, base.term, base.membership);
+  // A lagging follower gives way long before this member's disk is full.
+  const std::uint64_t kept = database_.kept_bytes();
+  if (kept > options_.max_kept_bytes ||
+      (kept > 0 && options_.space != nullptr && !options_.space->has_room_beside(kept)))
+    database_.release_kept();
+}
+
+void SqliteLogStore::carry_out(LogRead& read) {
+  std::vector<raft::Entry> entries;
+  try {
+    entries = database_.read(read.first, read.most_bytes);
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage()) throw;  // the follower gets a snapshot instead
+  }
+  options_.post(
+      [entries = std::move(entries), done = std::move(read.done)]() mutable { done(std::move(entries)); });
 }
 
 void SqliteLogStore::carry_out(const LogInstallation& installation) {
@@ -113,10 +135,18 @@ void SqliteLogStore::carry_out(const LogInstallation& installation) {
 }
 
 void SqliteLogStore::work(std::deque<LogJob>& jobs) {
-  std::move(jobs.begin(), jobs.end(), std::back_inserter(jobs_));
+  std::vector<LogRead> reads;
+  for (LogJob& job : jobs) {
+    if (auto* const read = std::get_if<LogRead>(&job.what)) {
+      reads.push_back(std::move(*read));
+    } else {
+      jobs_.push_back(std::move(job));
+    }
+  }
   jobs.clear();
   looks_since_work_ = 0;
   if (!stalled_) advance();
+  for (LogRead& read : reads) carry_out(read);
 }
 
 void SqliteLogStore::advance() {
@@ -139,8 +169,8 @@ std::size_t SqliteLogStore::commit_group() {
   std::size_t bytes = 0;
   database_.begin();
   while (count < jobs_.size() && (count == 0 || bytes < options_.commit_bytes)) {
-    const LogJob& job = jobs_[count++];
-    std::visit([this](const auto& what) { carry_out(what); }, job.what);
+    LogJob& job = jobs_[count++];
+    std::visit([this](auto& what) { carry_out(what); }, job.what);
     bytes += bytes_of(job);
   }
   const Instant begun = options_.clock ? options_.clock() : Instant();
@@ -218,7 +248,7 @@ void SqliteLogStore::shrink_if_quiet() {
   if (looks_since_work_ != kLooksUntilQuiet) return;
   try {
     const LogDatabase::Room room = database_.room();
-    if (room.free < options_.shrink_from_bytes || room.free < room.used) return;
+    if (room.free < options_.shrink_from_bytes || room.free < room.used || database_.kept_bytes() > 0) return;
     database_.shrink();
   } catch (const DiskFull&) {
     // It takes space to make space: the file stays as it is until the log was written to again, and what was

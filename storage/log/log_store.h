@@ -40,6 +40,7 @@ struct LogStoreOptions {
   /// A log that nothing was written to for some seconds gives back what is free in its files if it is that
   /// much, and more than what they hold.
   std::uint64_t shrink_from_bytes = 4 << 20;
+  std::uint64_t max_kept_bytes = std::uint64_t{2} << 30;  ///< of compacted entries, for keep_from()
 };
 
 /// One of these, in the order in which they were asked for.
@@ -54,8 +55,17 @@ struct LogInstallation {
   raft::Snapshot base;
   std::string checkpoint_file;
 };
+struct LogKeeping {
+  Index first;
+};
+/// Runs between two transactions, because a damaged page would fail the writes of an open transaction.
+struct LogRead {
+  Index first;
+  std::size_t most_bytes = 0;
+  Callback<void(std::vector<raft::Entry>)> done;
+};
 struct LogJob {
-  std::variant<LogWrite, LogCompaction, LogInstallation> what;
+  std::variant<LogWrite, LogCompaction, LogInstallation, LogKeeping, LogRead> what;
   Callback<void()> durable;  ///< may be empty
 };
 
@@ -99,6 +109,9 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   void write(std::optional<raft::HardState> hard_state, std::vector<raft::Entry> entries,
              Callback<void()> durable) override;
   void compact(Index through, Term term, const raft::Membership& at_base) override;
+  void keep_from(Index first) override;
+  void read_entries(Index first, std::size_t most_bytes,
+                    Callback<void(std::vector<raft::Entry>)> done) override;
   /// LogDatabase::install(), in the order of the writes. Durability: `durable` as with write().
   void install(raft::Snapshot at, std::string checkpoint_file, Callback<void()> durable);
 
@@ -127,6 +140,8 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   void carry_out(const LogWrite& write);
   void carry_out(const LogCompaction& compaction);
   void carry_out(const LogInstallation& installation);
+  void carry_out(const LogKeeping& keeping) { database_.keep_from(keeping.first); }
+  void carry_out(LogRead& read);
 
   const LogStoreOptions options_;
   // The owner's until start(), then the log thread's.

@@ -107,6 +107,17 @@ void LogTable::release_below(Index first) {
   while (free_ < rows_.size() && rows_[free_].first < first) ++free_;
 }
 
+/// The checksum of a pack depends on the preceding pack.
+void LogTable::release_before_entry(Index first) {
+  while (free_ + 2 < rows_.size() && rows_[free_ + 2].first <= first) ++free_;
+}
+
+std::uint64_t LogTable::bytes_below(Index first) const {
+  std::uint64_t bytes = 0;
+  for (std::size_t i = free_; i < rows_.size() && rows_[i].first < first; ++i) bytes += rows_[i].bytes;
+  return bytes;
+}
+
 void LogTable::remove_from(Index first) {
   for (; free_ < rows_.size() && rows_.back().first >= first; rows_.pop_back()) remove_row(rows_.back());
 }

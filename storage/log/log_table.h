@@ -79,6 +79,10 @@ class LogTable {
   void put(const LogPack& pack);
   /// Packs that begin before `first` no longer count. Needs no transaction: nothing is written.
   void release_below(Index first);
+  /// The same for the packs that are not needed to read and verify the entry `first`.
+  void release_before_entry(Index first);
+  /// Of the packs that count and begin before `first`.
+  std::uint64_t bytes_below(Index first) const;
   /// Removes those that begin at `first` or behind it.
   void remove_from(Index first);
 

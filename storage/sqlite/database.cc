@@ -24,10 +24,11 @@ void require_format(Connection& connection, const Format& format) {
                                              "; move it out of the data directory");
   }
   const int version = std::stoi(connection.query("PRAGMA user_version"));
-  if (version != format.version) {
+  if (version < format.version || version > format.newest_version) {
     throw ForeignFormat("the " + std::string(format.name) + " \"" + connection.path() + "\" has format " +
                         std::to_string(version) + ", but this version reads format " +
-                        std::to_string(format.version) + "; run the version of Holdfast that wrote it");
+                        std::to_string(format.newest_version) +
+                        "; run the version of Holdfast that wrote it");
   }
 }
 

@@ -35,6 +35,7 @@ struct Format {
   std::size_t page_bytes = kPageBytes;
   std::size_t most_unsynced_bytes = 0;  ///< see GatheringVfs
   Deleted deleted = Deleted::kStays;
+  int newest_version = version;  ///< a file gets a later version when it first needs that version
 };
 
 /// Scans the write-ahead log, opens the database or creates it in one transaction, applies and checks the

@@ -187,7 +187,7 @@ std::string_view Statement::bytes(int column) const {
   return data ? std::string_view(static_cast<const char*>(data), size) : std::string_view();
 }
 
-LargeValue::LargeValue(Connection& connection, const char* table, const char* column, std::int64_t row,
+BlobHandle::BlobHandle(Connection& connection, const char* table, const char* column, std::int64_t row,
                        Access access)
     : connection_(connection) {
   const int is_writable = access == Access::kReadWrite ? 1 : 0;
@@ -195,16 +195,16 @@ LargeValue::LargeValue(Connection& connection, const char* table, const char* co
       sqlite3_blob_open(connection.handle(), "main", table, column, row, is_writable, &handle_), "reading");
 }
 
-LargeValue::~LargeValue() { sqlite3_blob_close(handle_); }
+BlobHandle::~BlobHandle() { sqlite3_blob_close(handle_); }
 
-Blob LargeValue::read() {
+Blob BlobHandle::read() {
   const int size = sqlite3_blob_bytes(handle_);
   return Blob::written(static_cast<std::size_t>(size), [&](char* to) {
     connection_.require_ok(sqlite3_blob_read(handle_, to, size, 0), "reading");
   });
 }
 
-void LargeValue::write(std::string_view bytes) {
+void BlobHandle::write(std::string_view bytes) {
   connection_.require_ok(sqlite3_blob_write(handle_, bytes.data(), static_cast<int>(bytes.size()), 0),
                          "writing");
 }

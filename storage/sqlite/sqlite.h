@@ -109,7 +109,7 @@ class Statement {
   }
   Statement& bind_text(int parameter, std::string_view text);
   Statement& bind_bytes(int parameter, std::string_view bytes);
-  /// Reserves space that LargeValue::write() fills.
+  /// Reserves space that BlobHandle::write() fills.
   Statement& bind_zeros(int parameter, std::size_t count);
 
   /// Returns: true if there is a row to look at. After false the statement is ready to run again.
@@ -129,12 +129,12 @@ class Statement {
 };
 
 /// Direct access to one stored value. A statement would make a temporary copy of the whole value.
-class LargeValue {
+class BlobHandle {
  public:
-  LargeValue(Connection& connection, const char* table, const char* column, std::int64_t row, Access access);
-  ~LargeValue();
-  LargeValue(const LargeValue&) = delete;
-  LargeValue& operator=(const LargeValue&) = delete;
+  BlobHandle(Connection& connection, const char* table, const char* column, std::int64_t row, Access access);
+  ~BlobHandle();
+  BlobHandle(const BlobHandle&) = delete;
+  BlobHandle& operator=(const BlobHandle&) = delete;
 
   Blob read();
   /// Requires: the stored value has the same size, and a transaction is open.

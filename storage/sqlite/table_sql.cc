@@ -79,6 +79,30 @@ std::string add_column_sql(const TableDescription& table, const Column& column) 
   return "ALTER TABLE " + quoted(table.name) + " ADD COLUMN " + column_definition(column);
 }
 
+std::string rows_table_name(std::string_view name) { return std::string(name) + "_rows"; }
+
+std::string create_view_sql(const TableDescription& table) {
+  std::string columns;
+  for (const Column& column : table.columns) {
+    if (column.name == kValueIdColumn) continue;
+    const std::string name = quoted(column.name);
+    columns += columns.empty() ? "" : ", ";
+    if (column.name != table.large_column) {
+      columns += name;
+      continue;
+    }
+    columns += "CASE value_id WHEN 0 THEN " + name +
+               " ELSE (SELECT bytes FROM large_values WHERE id = value_id) END AS ";
+    columns += name;
+  }
+  return "CREATE VIEW " + quoted(table.name) + " AS SELECT " + columns + " FROM " +
+         storage::quoted(rows_table_name(table.name));
+}
+
+std::string select_value_ids_sql(std::string_view view) {
+  return "SELECT value_id FROM " + storage::quoted(rows_table_name(view)) + " WHERE value_id <> 0";
+}
+
 std::string upsert_sql(const TableDescription& table) {
   return "REPLACE INTO " + quoted(table.name) + " VALUES (" + parameters(table.columns.size()) + ")";
 }

@@ -116,7 +116,7 @@ TEST_CASE("what was compacted is forgotten, and what was not is still found") {
       CHECK(recorded.read(at, kAll, 100) == recorded.expected(at, kAll));
     }
     std::vector<PastChange> found;
-    CHECK_FALSE(recorded.table.find_changes(kAll, Revision(1000), 1000, 1000, found));
+    CHECK_FALSE(recorded.table.find_changes(kAll, {}, Revision(1000), 1000, 1000, found));
     for (const PastChange& change : found) CHECK(change.at >= first);
   }
 }
@@ -151,11 +151,11 @@ TEST_CASE("the changes of a range are found, the newest of each key first") {
   recorded.remove(KeyRange::one("a"));
   recorded.put("c", "1");
   std::vector<PastChange> found;
-  CHECK_FALSE(recorded.table.find_changes({"a", "c"}, Revision(100), 10, 2, found));
+  CHECK_FALSE(recorded.table.find_changes({"a", "c"}, {}, Revision(100), 10, 2, found));
   CHECK(found == std::vector<PastChange>{
                      {"a", Revision(4), true}, {"a", Revision(3), true}, {"b", Revision(2), false}});
   found.clear();
-  CHECK_FALSE(recorded.table.find_changes({"a", ""}, Revision(4), 10, 9, found));
+  CHECK_FALSE(recorded.table.find_changes({"a", ""}, {}, Revision(4), 10, 9, found));
   CHECK(found == std::vector<PastChange>{
                      {"a", Revision(3), true}, {"a", Revision(1), false}, {"b", Revision(2), false}});
 }

@@ -1,5 +1,7 @@
 #include "tests/fuzz/machine_check.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "tests/state/rows_of_checkpoint.h"
 
@@ -40,7 +42,13 @@ void check_checkpoint(state::Machine& machine) {
     if (row.removed) continue;  // of a key that came and went
     INVARIANT(loaded.load(row.table, row.cells), "a row that was written can be read");
   }
-  INVARIANT(loaded.finish_loading(), "a checkpoint that was written can be loaded");
+  const auto read_value = [&machine](ValueId id) {
+    const auto& keys = machine.config().all();
+    const auto key = std::ranges::find(keys, id, [](const auto& row) { return row.second.now.value_id(); });
+    INVARIANT(key != keys.end(), "a row refers to the value of its key");
+    return key->second.now.shared_value();
+  };
+  INVARIANT(loaded.finish_loading(read_value), "a checkpoint that was written can be loaded");
   INVARIANT(loaded.digest() == machine.digest(), "a checkpoint keeps the digest");
   go_on(machine);
   go_on(loaded);

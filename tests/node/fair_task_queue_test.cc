@@ -77,7 +77,7 @@ TEST_CASE("a task that adds the next slice of its work lets the others pass") {
 TEST_CASE("nothing begins while there is no room") {
   Turns loop;
   int room = 1;
-  node::FairTaskQueue queue(loop, 1, [&] { return room > 0; });
+  node::FairTaskQueue queue(loop, 1, [&](std::size_t) { return room > 0; });
   int done = 0;
   const auto take = [&] {
     --room;

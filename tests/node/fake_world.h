@@ -54,10 +54,24 @@ class FakeLog final : public LogStore {
   void compact(Index through, Term term, const raft::Membership&) override {
     compacted.emplace_back(through, term);
   }
+  void keep_from(Index first) override { kept_from = first; }
+  void read_entries(Index first, std::size_t most_bytes,
+                    Callback<void(std::vector<raft::Entry>)> done) override {
+    std::vector<raft::Entry> entries;
+    const bool is_gone = !compacted.empty() && first <= compacted.back().first && first < kept_from;
+    std::size_t bytes = 0;
+    for (const raft::Entry& entry : written) {
+      if (is_gone || entry.index < first || bytes >= most_bytes) continue;
+      bytes += entry.payload.size();
+      entries.push_back(entry);
+    }
+    done(std::move(entries));
+  }
   void sync() {
     for (auto& durable : std::exchange(waiting, {})) durable();
   }
 
+  Index kept_from{UINT64_MAX};
   std::vector<raft::Entry> written;
   std::vector<Callback<void()>> waiting;
   std::vector<std::pair<Index, Term>> compacted;
@@ -68,7 +82,11 @@ class FakeCheckpoints final : public CheckpointStore {
   void write(std::vector<RowChange> rows, std::vector<HistoryPack> packs) override {
     ++slices;
     for (RowChange& row : rows) open_rows.push_back(std::move(row));
-    for (const HistoryPack& pack : packs) open_history[pack.first] = pack.row();
+    for (const HistoryPack& pack : packs) {
+      for (const LargeValue& value : pack.values) values[value.id] = value.bytes;
+      open_history[pack.first] = {pack.first, pack.last, pack.changes(),
+                                  [this](ValueId id) { return read_value(id); }};
+    }
   }
   void commit(Index applied, Callback<void()> durable) override {
     commits.push_back(applied);
@@ -76,6 +94,11 @@ class FakeCheckpoints final : public CheckpointStore {
   }
   void read_history(Revision from, std::size_t, Callback<void(std::vector<HistoryRow>)> result) override {
     reads.emplace_back(from, std::move(result));
+  }
+  Result<Blob> read_value(ValueId id) {
+    ++value_reads;
+    if (!values.contains(id)) return fail(Errc::kCorrupt, "a large value is missing");
+    return values.at(id);
   }
   void drop_history(Revision first) override { dropped.push_back(first); }
   void sync() {
@@ -94,6 +117,8 @@ class FakeCheckpoints final : public CheckpointStore {
   }
 
   int slices = 0;
+  int value_reads = 0;
+  std::map<ValueId, Blob> values;
   std::vector<RowChange> open_rows;
   std::map<Revision, HistoryRow> open_history;
   std::map<Revision, HistoryRow> history;

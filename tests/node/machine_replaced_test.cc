@@ -40,8 +40,8 @@ struct Fixture {
     }
     for (auto packs = leader.take_history(1); !packs.empty(); packs = leader.take_history(1)) {
       for (auto& pack : packs) {
-        checkpoints.write({},
-                          {{pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); }}});
+        checkpoints.write({}, {{pack.first, pack.last,
+                                [&pack] { return state::encode_history(pack.changes); }, pack.values}});
       }
     }
     checkpoints.sync();

@@ -53,7 +53,7 @@ struct Follower : OneNode {
     for (const RowChange& row : state::rows_of_checkpoint(machine)) {
       REQUIRE(snapshots.loader->take(row.table, row.cells));
     }
-    REQUIRE(snapshots.loader->finish());
+    REQUIRE(snapshots.loader->finish({}));
   }
   template <typename Body>
   std::vector<Body> sent() {

@@ -461,7 +461,7 @@ TEST_CASE_METHOD(OneNode, "a follower accepts no entries while its log waits for
 
 /// The backlog has room for nine of its puts.
 struct BusyLeader : Leader {
-  BusyLeader() : Leader(limited({}, 100'000)) {}
+  explicit BusyLeader(Options options = limited({}, 100'000)) : Leader(std::move(options)) {}
 
   void write(int count) {
     for (int i = 0; i < count; ++i) {
@@ -482,7 +482,17 @@ TEST_CASE_METHOD(BusyLeader, "the entries that are always kept in the log give w
   CHECK(node.status().last.value() - compacted().value() < 15);
 }
 
-TEST_CASE_METHOD(BusyLeader, "the entries that follow a snapshot are kept only for a limited time") {
+/// Keeps no entries for members that are merely behind.
+struct LeaderWithShortLog : BusyLeader {
+  LeaderWithShortLog() : BusyLeader(short_log()) {}
+  static Options short_log() {
+    Options options = limited({}, 100'000);
+    options.log_entries_kept = options.log_bytes_kept = 0;
+    return options;
+  }
+};
+
+TEST_CASE_METHOD(LeaderWithShortLog, "the entries that follow a snapshot wait on disk, and delay no write") {
   constexpr MemberId kLearner(2);
   raft::Membership membership = node.membership();
   membership.learners.push_back({kLearner, "n2", "n2:2380", "data-2"});
@@ -502,18 +512,32 @@ TEST_CASE_METHOD(BusyLeader, "the entries that follow a snapshot are kept only f
   }
   REQUIRE(snapshots.makes == 1);
 
-  SECTION("for a follower that has installed the snapshot") {
-    answer({true, snapshot, {}, {}});
-    wait(seconds(6));
-    checkpoints.sync();
+  for (int i = 0; i < 30; ++i) {
+    answer({});
     write(1);
-    REQUIRE(snapshots.released == snapshot);
-    CHECK(compacted() <= snapshot);
-    wait(seconds(11));
   }
-  SECTION("for a follower that goes down during the transfer") { wait(seconds(3)); }
+  CHECK(compacted() > snapshot + 20);
+  CHECK(log.kept_from <= snapshot);
+
+  SECTION("until the follower has received them") {
+    for (Index match = snapshot; match < compacted();) {
+      transport.sent.clear();
+      answer({true, match, {}, {}});
+      settle();
+      const Index before = match;
+      for (const raft::Message& message : transport.sent) {
+        const auto* const append = std::get_if<raft::AppendEntries>(&message.body);
+        if (append != nullptr && append->previous_index == match) match = match + append->entries.size();
+      }
+      REQUIRE(match > before);
+    }
+    CHECK(snapshots.makes == 1);
+    CHECK(snapshots.released == snapshot);
+    answer({true, node.status().last, {}, {}});
+  }
+  SECTION("until the follower is given up") { wait(seconds(31)); }
   write(10);
-  CHECK(compacted() > snapshot);
+  CHECK(log.kept_from > snapshot + 20);
 }
 
 }  // namespace

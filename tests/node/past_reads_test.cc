@@ -36,8 +36,8 @@ struct Past {
     state::rows_of_checkpoint(machine);
     for (auto packs = machine.take_history(1); !packs.empty(); packs = machine.take_history(1)) {
       for (auto& pack : packs) {
-        checkpoints.write({},
-                          {{pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); }}});
+        checkpoints.write({}, {{pack.first, pack.last,
+                                [&pack] { return state::encode_history(pack.changes); }, pack.values}});
       }
     }
     checkpoints.sync();

@@ -35,8 +35,8 @@ struct WatchedMachine : state::ClusterOfOne {
     while (!machine.take_rows(100).empty()) continue;
     for (auto packs = machine.take_history(1); !packs.empty(); packs = machine.take_history(1)) {
       for (auto& pack : packs) {
-        checkpoints.write({},
-                          {{pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); }}});
+        checkpoints.write({}, {{pack.first, pack.last,
+                                [&pack] { return state::encode_history(pack.changes); }, pack.values}});
       }
     }
     checkpoints.sync();

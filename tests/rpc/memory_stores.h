@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -50,7 +51,11 @@ class MemoryCheckpoint final : public node::CheckpointStore {
  public:
   explicit MemoryCheckpoint(node::Loop& loop) : loop_(loop) {}
   void write(std::vector<RowChange>, std::vector<node::HistoryPack> history) override {
-    for (const auto& pack : history) written_.push_back(pack.row());
+    for (const auto& pack : history) {
+      for (const LargeValue& value : pack.values) values_[value.id] = value.bytes;
+      written_.push_back(
+          {pack.first, pack.last, pack.changes(), [this](ValueId id) { return values_.at(id); }});
+    }
   }
   void commit(Index, Callback<void()> durable) override {
     for (auto& row : written_) history_.push_back(std::move(row));
@@ -71,6 +76,7 @@ class MemoryCheckpoint final : public node::CheckpointStore {
 
  private:
   node::Loop& loop_;
+  std::map<ValueId, Blob> values_;
   std::vector<node::HistoryRow> written_;
   std::vector<node::HistoryRow> history_;
 };

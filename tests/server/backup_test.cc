@@ -54,7 +54,8 @@ void write_checkpoint(state::Machine& machine, const std::string& path) {
   for (auto packs = machine.take_history(9); !packs.empty(); packs = machine.take_history(9)) {
     std::vector<node::HistoryPack> rows;
     for (const state::HistoryPack& pack : packs) {
-      rows.push_back({pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); }});
+      rows.push_back({pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); },
+                      pack.values, pack.replaced});
     }
     checkpoint.write({}, rows);
   }
@@ -200,6 +201,40 @@ TEST_CASE("a founder begins with the backup's state, and its log behind it") {
     if (data_id.empty()) data_id = started->disk.identity.data_id;
     CHECK(started->disk.identity.data_id == data_id);
   }
+}
+
+TEST_CASE("a backup contains the current large values and no others, and SQL shows them") {
+  const Scratch scratch;
+  state::ClusterOfOne cluster;
+  cluster.apply(state::RaiseFeatureLevel{state::level::kLargeValues});
+  const auto value_of = [](int round, int key) {
+    return "round " + std::to_string(round) + std::string(900 + 700 * key, 'v');
+  };
+  for (int round = 0; round < 3; ++round) {
+    for (int key = 0; key < 10; ++key) cluster.put("key-" + std::to_string(key), value_of(round, key));
+  }
+  cluster.put("small", "value");
+  const std::string checkpoint = (scratch.path() / "copy.db").string();
+  const std::string file = (scratch.path() / "backup").string();
+  write_checkpoint(cluster.machine, checkpoint);
+
+  int newest_round = 2;
+  SECTION("of a checkpoint") { REQUIRE(write_backup({checkpoint, "", nullptr}, {file, "", nullptr}, go_on)); }
+  SECTION("of a machine that is ahead of its checkpoint") {
+    cluster.machine.checkpoint_durable(0);
+    cluster.put("key-7", value_of(++newest_round, 7));
+    REQUIRE(write_backup({checkpoint, "", nullptr}, "its data id", cluster.machine, {file, "", nullptr}));
+  }
+  CHECK(storage::read_backup(file).value().keys == 11);
+  CHECK(content_of(file).find("round 1") == std::string::npos);
+  {
+    storage::Connection backup(file, "", 0, storage::Access::kImmutable);
+    CHECK(backup.query("SELECT value FROM config WHERE key = 'key-7'") == value_of(newest_round, 7));
+    CHECK(backup.query("SELECT value FROM config WHERE key = 'small'") == "value");
+  }
+  const auto started = start(options_of(scratch, file));
+  REQUIRE(started);
+  CHECK(started->beginning.machine->config().all() == cluster.machine.config().all());
 }
 
 TEST_CASE("a founder that waits can begin again with another list or another backup, but not without one") {

@@ -6,6 +6,7 @@
 
 #include "raft/quorum.h"
 #include "state/backup_rows.h"
+#include "state/row_codec.h"
 
 namespace holdfast::sim {
 
@@ -32,8 +33,8 @@ void write(state::Machine& machine, StoredCheckpoint& checkpoint) {
   }
   for (auto packs = machine.take_history(100); !packs.empty(); packs = machine.take_history(100)) {
     for (const state::HistoryPack& pack : packs) {
-      checkpoint.history.insert_or_assign(
-          pack.first, node::HistoryRow{pack.first, pack.last, state::encode_history(pack.changes)});
+      add_pack(checkpoint, {pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); },
+                            pack.values, pack.replaced});
     }
   }
 }
@@ -61,6 +62,11 @@ Result<StoredCheckpoint> backup_of(const StoredCheckpoint& checkpoint) {
   Result<std::vector<RowChange>> last = rows.finish();
   if (!last) return fail(last.error());
   for (RowChange& change : *last) change_row(backup, std::move(change));
+  for (const auto& [key, row] : backup.rows) {
+    if (row.first != state::kConfigTable) continue;
+    const auto id = static_cast<ValueId>(std::get<std::int64_t>(row.second.back()));
+    if (id != 0) backup.values.emplace(id, checkpoint.values.at(id));
+  }
   return backup;
 }
 

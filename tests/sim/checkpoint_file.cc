@@ -1,7 +1,9 @@
 #include "tests/sim/checkpoint_file.h"
 
 #include <algorithm>
+#include <set>
 
+#include "base/check.h"
 #include "base/digest.h"
 #include "state/rows.h"
 
@@ -82,9 +84,48 @@ std::string key_of(const RowChange& change) {
   return key;
 }
 
+void add_value(StoredCheckpoint& checkpoint, const LargeValue& value) {
+  const bool is_new = checkpoint.values.emplace(value.id, value.bytes).second;
+  INVARIANT(is_new, "a large value is stored once");
+}
+
+/// A value that is neither current nor listed as replaced would never be erased.
+bool has_forgotten_value(const StoredCheckpoint& checkpoint, const state::Machine& machine) {
+  std::set<ValueId> known;
+  for (const auto& [key, row] : machine.config().all()) known.insert(row.now.value_id());
+  for (const auto& [revision, values] : checkpoint.replaced) {
+    for (const ReplacedValue& value : values) known.insert(value.id);
+  }
+  return std::ranges::any_of(checkpoint.values,
+                             [&](const auto& value) { return !known.contains(value.first); });
+}
+
 }  // namespace
 
+void add_pack(StoredCheckpoint& checkpoint, const node::HistoryPack& pack) {
+  checkpoint.history.insert_or_assign(pack.first, pack.row());
+  for (const LargeValue& value : pack.values) add_value(checkpoint, value);
+  if (!pack.replaced.empty()) checkpoint.replaced[pack.last] = pack.replaced;
+}
+
+void drop_oldest_pack(StoredCheckpoint& checkpoint) {
+  checkpoint.dropped = checkpoint.history.begin()->second.last;
+  checkpoint.history.erase(checkpoint.history.begin());
+  for (const ReplacedValue& value : checkpoint.replaced[checkpoint.dropped])
+    checkpoint.values.erase(value.id);
+  checkpoint.replaced.erase(checkpoint.dropped);
+}
+
+ValueReader values_of(const StoredCheckpoint& checkpoint) {
+  return [&checkpoint](ValueId id) -> Result<Blob> {
+    const auto found = checkpoint.values.find(id);
+    if (found == checkpoint.values.end()) return fail(Errc::kCorrupt, "a large value is missing");
+    return found->second;
+  };
+}
+
 void change_row(StoredCheckpoint& checkpoint, RowChange change) {
+  if (change.value.id != 0) add_value(checkpoint, change.value);
   std::string key = key_of(change);
   if (change.removed) {
     checkpoint.rows.erase(key);
@@ -103,7 +144,9 @@ Result<std::unique_ptr<state::Machine>> load(const StoredCheckpoint& checkpoint)
     if (row.last < lacking) continue;
     if (Result<void> redone = machine->load_history(row.changes); !redone) return fail(redone.error());
   }
-  if (Result<void> whole = machine->finish_loading(); !whole) return fail(whole.error());
+  if (Result<void> whole = machine->finish_loading(values_of(checkpoint)); !whole) return fail(whole.error());
+  if (has_forgotten_value(checkpoint, *machine))
+    return fail(Errc::kCorrupt, "it has a large value that nothing refers to");
   if (checkpoint.dropped >= std::min(lacking, machine->first_watchable())) {
     return fail(Errc::kCorrupt, "its history was dropped up to revision " +
                                     std::to_string(checkpoint.dropped.value()) +
@@ -129,6 +172,17 @@ std::string to_file(const StoredCheckpoint& checkpoint) {
     out.text(row.changes.view());
   }
   out.number(checkpoint.dropped.value());
+  if (checkpoint.values.empty()) return std::move(out.bytes);
+  out.number(checkpoint.values.size());
+  for (const auto& [id, bytes] : checkpoint.values) {
+    out.number(id);
+    out.text(bytes.view());
+  }
+  for (const auto& [revision, values] : checkpoint.replaced) {
+    for (const ReplacedValue& value : values) {
+      for (const std::uint64_t number : {revision.value(), value.id, value.size}) out.number(number);
+    }
+  }
   return std::move(out.bytes);
 }
 
@@ -151,6 +205,14 @@ Result<StoredCheckpoint> from_file(std::string_view bytes) {
     checkpoint.history.emplace(row.first, row);
   }
   checkpoint.dropped = Revision(in.number());
+  for (std::uint64_t values = in.at_end() ? 0 : in.number(); values > 0 && in.good(); --values) {
+    const ValueId id = in.number();
+    checkpoint.values.emplace(id, Blob(in.text()));
+  }
+  while (in.good() && !in.at_end()) {
+    const Revision revision(in.number());
+    checkpoint.replaced[revision].push_back({in.number(), in.number()});
+  }
   if (!in.good() || !in.at_end()) return fail(Errc::kCorrupt, "the checkpoint's file is not whole");
   return checkpoint;
 }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/result.h"
@@ -16,11 +17,18 @@ namespace holdfast::sim {
 struct StoredCheckpoint {
   std::map<std::string, std::pair<std::size_t, Row>> rows;  // by table and key
   std::map<Revision, node::HistoryRow> history;             // by first revision
+  std::map<ValueId, Blob> values;
+  std::map<Revision, std::vector<ReplacedValue>> replaced;  // by the last revision of their pack
   Index applied;
   Revision dropped;  ///< the last revision of the history that was removed; zero: none was
 };
 
 void change_row(StoredCheckpoint& checkpoint, RowChange change);
+void add_pack(StoredCheckpoint& checkpoint, const node::HistoryPack& pack);
+/// Also removes the values that the pack has replaced. Requires: a pack.
+void drop_oldest_pack(StoredCheckpoint& checkpoint);
+/// Valid while `checkpoint` is.
+ValueReader values_of(const StoredCheckpoint& checkpoint);
 /// The machine that a start makes of it. Errors: kCorrupt.
 Result<std::unique_ptr<state::Machine>> load(const StoredCheckpoint& checkpoint);
 

@@ -67,6 +67,9 @@ class Disk {
   virtual void write_log(std::optional<raft::HardState> hard_state, std::vector<raft::Entry> entries,
                          Callback<void()> durable) = 0;
   virtual void compact_log(Index through, Term term, const raft::Membership& at_base) = 0;
+  virtual void keep_log_from(Index first) = 0;
+  virtual void read_log(Index first, std::size_t most_bytes,
+                        Callback<void(std::vector<raft::Entry>)> done) = 0;
 
   // As node::CheckpointStore.
   virtual void write_checkpoint(std::vector<RowChange> rows, std::vector<node::HistoryPack> history) = 0;

@@ -10,6 +10,7 @@ namespace holdfast::sim {
 /// What happened in a world, counted: a world in which nothing happens keeps every promise.
 enum class Figure : std::size_t {
   kCompacted,       ///< a member's log begins further on
+  kReadFromLog,     ///< a leader read compacted entries from its disk
   kCheckpoint,      ///< a checkpoint was installed in place of a log
   kAdded,           ///< a learner, by a committed membership, as those below
   kPromoted,        ///< a learner became a voter
@@ -92,13 +93,14 @@ enum class Figure : std::size_t {
 };
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
-constexpr std::size_t kFigures = 76;
+constexpr std::size_t kFigures = 77;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
 /// As a line of figures shows it: "rolled_back".
 constexpr std::string_view name_of(Figure figure) {
   constexpr std::string_view kNames[kFigures] = {"compacted",
+                                                 "read_from_log",
                                                  "images",
                                                  "added",
                                                  "promoted",

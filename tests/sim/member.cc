@@ -92,6 +92,15 @@ class Member::Process final : public node::Loop,
     member_.verdict_.count(Figure::kCompacted);
     member_.disk_->compact_log(through, term, at_base);
   }
+  void keep_from(Index first) override { member_.disk_->keep_log_from(first); }
+  void read_entries(Index first, std::size_t most_bytes,
+                    Callback<void(std::vector<raft::Entry>)> done) override {
+    member_.disk_->read_log(
+        first, most_bytes, [this, done = std::move(done)](std::vector<raft::Entry> entries) mutable {
+          if (!entries.empty()) member_.verdict_.count(Figure::kReadFromLog);
+          run([entries = std::move(entries), done = std::move(done)]() mutable { done(std::move(entries)); });
+        });
+  }
 
   // node::CheckpointStore
   void write(std::vector<RowChange> rows, std::vector<node::HistoryPack> history) override {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "raft/log.h"
 
 namespace holdfast::sim {
 
@@ -137,7 +138,31 @@ void ModelDisk::write_log(std::optional<raft::HardState> hard_state, std::vector
 }
 
 void ModelDisk::compact_log(Index through, Term term, const raft::Membership& at_base) {
+  for (const raft::Entry& entry : issued_.entries) {
+    if (entry.index >= keep_from_ && entry.index <= through) kept_.emplace(entry.index, entry);
+  }
+  if (kept_.size() > kMaxKeptEntries || full_) kept_.clear();
   issue({{}, {}, through, term, at_base, {}});
+}
+
+void ModelDisk::keep_log_from(Index first) {
+  keep_from_ = first;
+  kept_.erase(kept_.begin(), kept_.lower_bound(first));
+}
+
+void ModelDisk::read_log(Index first, std::size_t most_bytes, Callback<void(std::vector<raft::Entry>)> done) {
+  schedule_.after(delay(), power_->guard([this, first, most_bytes, done = std::move(done)]() mutable {
+    std::vector<raft::Entry> entries;
+    std::size_t bytes = 0;
+    for (Index next = first;; next = next.next()) {
+      const raft::Entry* entry = kept_.contains(next) ? &kept_.at(next) : issued_.find(next);
+      if (entry == nullptr) break;
+      bytes += raft::size_of(*entry);
+      if (bytes > most_bytes && !entries.empty()) break;
+      entries.push_back(*entry);
+    }
+    done(std::move(entries));
+  }));
 }
 
 void ModelDisk::issue(LogWrite write) {
@@ -234,7 +259,7 @@ Result<StoredCheckpoint> ModelDisk::load_file(const raft::Snapshot& at, node::Ch
     if (row.last < into.history_wanted()) continue;
     if (Result<void> taken = into.take_history(row); !taken) return fail(taken.error());
   }
-  if (Result<void> whole = into.finish(); !whole) return fail(whole.error());
+  if (Result<void> whole = into.finish(values_of(*checkpoint)); !whole) return fail(whole.error());
   return checkpoint;
 }
 
@@ -255,7 +280,7 @@ void ModelDisk::install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoade
 
 void ModelDisk::write_checkpoint(std::vector<RowChange> rows, std::vector<node::HistoryPack> history) {
   std::move(rows.begin(), rows.end(), std::back_inserter(open_checkpoint_.rows));
-  for (const node::HistoryPack& pack : history) open_checkpoint_.history.push_back(pack.row());
+  std::move(history.begin(), history.end(), std::back_inserter(open_checkpoint_.history));
 }
 
 void ModelDisk::commit_checkpoint(Index applied, Callback<void()> durable) {
@@ -274,7 +299,7 @@ void ModelDisk::checkpoint_arrived() {
   CheckpointWrite write = std::move(checkpoint_commits_.front());
   checkpoint_commits_.pop_front();
   for (RowChange& change : write.rows) change_row(checkpoint_, std::move(change));
-  for (node::HistoryRow& row : write.history) checkpoint_.history.insert_or_assign(row.first, std::move(row));
+  for (const node::HistoryPack& pack : write.history) add_pack(checkpoint_, pack);
   checkpoint_.applied = write.applied;
   schedule_.after(Duration(0), power_->guard(std::move(write.durable)));
 }
@@ -291,8 +316,7 @@ void ModelDisk::drop_some_history(Revision first) {
   auto& history = checkpoint_.history;
   for (std::uint64_t most = random_.between(1, 4); most > 0; --most) {
     if (history.empty() || history.begin()->second.last >= first) return;
-    checkpoint_.dropped = history.begin()->second.last;
-    history.erase(history.begin());
+    drop_oldest_pack(checkpoint_);
   }
   drop_history(first);
 }
@@ -319,7 +343,9 @@ void ModelDisk::visit_history(Revision from, node::CheckpointStore::Visit visit,
         const auto& packs = checkpoint_.history;
         const auto found = std::find_if(packs.begin(), packs.end(),
                                         [from](const auto& pack) { return pack.second.last >= from; });
-        const Revision next = found == packs.end() ? Revision() : visit(found->second);
+        if (found == packs.end()) return done();
+        const node::HistoryRow& row = found->second;
+        const Revision next = visit({row.first, row.last, row.changes, values_of(checkpoint_)});
         if (!next) return done();
         visit_history(next, std::move(visit), std::move(done));
       }));
@@ -335,6 +361,7 @@ void ModelDisk::crash() {
   if (options_.tears && arrived < log_writes_.size() && durable_.last() && random_.chance(40))
     durable_.hard_state.in_doubt = true;
   log_writes_.clear();
+  keep_log_from(Index(UINT64_MAX));
   copies_.clear();
   receiving_ = {};
   received_.clear();

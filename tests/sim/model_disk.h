@@ -30,6 +30,8 @@ class ModelDisk final : public Disk {
   void write_log(std::optional<raft::HardState> hard_state, std::vector<raft::Entry> entries,
                  Callback<void()> durable) override;
   void compact_log(Index through, Term term, const raft::Membership& at_base) override;
+  void keep_log_from(Index first) override;
+  void read_log(Index first, std::size_t most_bytes, Callback<void(std::vector<raft::Entry>)> done) override;
   void write_checkpoint(std::vector<RowChange> rows, std::vector<node::HistoryPack> history) override;
   void commit_checkpoint(Index applied, Callback<void()> durable) override;
   void read_history(Revision from, std::size_t most_bytes,
@@ -74,6 +76,7 @@ class ModelDisk final : public Disk {
   static constexpr std::chrono::seconds kLookAgain{1};
   static constexpr std::uint64_t kPlenty = 1'000'000;  // of syncs
   static constexpr std::uint64_t kReserve = 5;         // of the last ones
+  static constexpr std::size_t kMaxKeptEntries = 300;
   struct LogWrite {
     std::optional<raft::HardState> hard_state;
     std::vector<raft::Entry> entries;
@@ -86,7 +89,7 @@ class ModelDisk final : public Disk {
   };
   struct CheckpointWrite {
     std::vector<RowChange> rows;
-    std::vector<node::HistoryRow> history;
+    std::vector<node::HistoryPack> history;
     Index applied;
     Callback<void()> durable;
   };
@@ -122,6 +125,8 @@ class ModelDisk final : public Disk {
 
   StoredLog durable_;
   StoredLog issued_;
+  Index keep_from_{UINT64_MAX};
+  std::map<Index, raft::Entry> kept_;  // compacted entries
   std::optional<StoredLog> before_last_commit_;
   bool is_checkpoint_damaged_ = false;
   std::deque<LogWrite> log_writes_;

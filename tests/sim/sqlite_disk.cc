@@ -99,7 +99,9 @@ Result<Found> SqliteDisk::open_stores(const raft::Membership& founding, const Ba
       found.machine->history_wanted(),
       [&](const node::HistoryRow& row) { return found.machine->load_history(row.changes); });
   if (!redone) return fail(redone.error());
-  if (Result<void> whole = found.machine->finish_loading(); !whole) return fail(whole.error());
+  const auto whole =
+      found.machine->finish_loading([this](ValueId id) { return stores_.checkpoint->load_value(id); });
+  if (!whole) return fail(whole.error());
   Result<raft::Restored> restored = storage::restore(*stores_.log->identity(), std::move(contents), *stands);
   if (!restored) return fail(restored.error());
   if (Result<void> kept = compare(*restored); !kept) return fail(kept.error());
@@ -321,6 +323,13 @@ void SqliteDisk::write_log(std::optional<raft::HardState> hard_state, std::vecto
 void SqliteDisk::compact_log(Index through, Term term, const raft::Membership& at_base) {
   issue({0, {}, {}, {through, term, at_base}});
   stores_.log->compact(through, term, at_base);
+}
+
+void SqliteDisk::keep_log_from(Index first) { stores_.log->keep_from(first); }
+
+void SqliteDisk::read_log(Index first, std::size_t most_bytes,
+                          Callback<void(std::vector<raft::Entry>)> done) {
+  stores_.log->read_entries(first, most_bytes, std::move(done));
 }
 
 // --- The checkpoint, and checkpoints of others

@@ -35,6 +35,8 @@ class SqliteDisk final : public Disk {
   void write_log(std::optional<raft::HardState> hard_state, std::vector<raft::Entry> entries,
                  Callback<void()> durable) override;
   void compact_log(Index through, Term term, const raft::Membership& at_base) override;
+  void keep_log_from(Index first) override;
+  void read_log(Index first, std::size_t most_bytes, Callback<void(std::vector<raft::Entry>)> done) override;
   void write_checkpoint(std::vector<RowChange> rows, std::vector<node::HistoryPack> history) override;
   void commit_checkpoint(Index applied, Callback<void()> durable) override;
   void read_history(Revision from, std::size_t most_bytes,

@@ -17,6 +17,7 @@ namespace holdfast::state {
 struct CheckpointDisk {
   std::map<std::pair<std::size_t, std::vector<std::string>>, Row> rows;
   std::vector<HistoryPack> packs;
+  std::map<ValueId, Blob> values;
 
   static std::string text_of(const Cell& cell) {
     if (const auto* number = std::get_if<std::int64_t>(&cell)) return std::to_string(*number);
@@ -27,6 +28,7 @@ struct CheckpointDisk {
     for (const RowChange& change : changes) {
       const TableDescription& table = table_descriptions().at(change.table);
       REQUIRE(change.cells.size() == (change.removed ? table.key_columns : table.columns.size()));
+      if (change.value.id != 0) REQUIRE(values.emplace(change.value.id, change.value.bytes).second);
       std::vector<std::string> key;
       for (std::size_t i = 0; i < table.key_columns; ++i) key.push_back(text_of(change.cells[i]));
       if (change.removed) {
@@ -53,7 +55,10 @@ struct CheckpointDisk {
       if (pack.last < machine.history_wanted()) continue;
       REQUIRE(machine.load_history(encode_history(pack.changes)));
     }
-    REQUIRE(machine.finish_loading());
+    REQUIRE(machine.finish_loading(reader()));
+  }
+  ValueReader reader() const {
+    return [this](ValueId id) { return values.at(id); };
   }
 };
 
@@ -166,11 +171,17 @@ Index take_checkpoint(Machine& machine, CheckpointDisk& disk, std::size_t slice,
   }
   for (auto packs = machine.take_history(1); !packs.empty(); packs = machine.take_history(1)) {
     disk.packs.insert(disk.packs.end(), packs.begin(), packs.end());
+    for (const LargeValue& value : packs.front().values)
+      REQUIRE(disk.values.emplace(value.id, value.bytes).second);
     between();
   }
   machine.checkpoint_durable(0);
   // As storage does from here on.
-  std::erase_if(disk.packs, [&](const HistoryPack& pack) { return pack.last < machine.history_needed(); });
+  std::erase_if(disk.packs, [&](const HistoryPack& pack) {
+    if (pack.last >= machine.history_needed()) return false;
+    for (const ReplacedValue& value : pack.replaced) REQUIRE(disk.values.erase(value.id) == 1);
+    return true;
+  });
   return frozen;
 }
 

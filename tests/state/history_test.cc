@@ -55,7 +55,7 @@ TEST_CASE("a revision's changes stay in one pack, also when they are more than a
 TEST_CASE("large changes make packs of fewer changes") {
   History history;
   for (std::uint64_t revision = 1; revision <= 10; ++revision) {
-    history.append(change_at(revision, "k", 100 * 1024));
+    history.append(change_at(revision, "k", 25 * 1024));
   }
   history.freeze();
   CHECK(take_all(history).size() == 4);

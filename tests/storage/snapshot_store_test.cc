@@ -35,7 +35,7 @@ class KeyLoader final : public RowsOnly {
     history.push_back(row.first);
     return {};
   }
-  Result<void> finish() override {
+  Result<void> finish(const ValueReader&) override {
     return refuses ? Result<void>(fail(Errc::kCorrupt, "these rows are no state")) : Result<void>();
   }
   Keys keys;
@@ -183,7 +183,9 @@ TEST_CASE("a member goes on from the checkpoint that another has sent, also afte
 // checkpoint again and again.
 TEST_CASE("why rows are no state for this version is told as the loader said it") {
   struct Older final : RowsOnly {
-    Result<void> finish() override { return fail(Errc::kNotEnabled, "start the newer version"); }
+    Result<void> finish(const ValueReader&) override {
+      return fail(Errc::kNotEnabled, "start the newer version");
+    }
   };
   TemporaryDirectory directory, other;
   Member sender(directory.path()), receiver(other.path());
