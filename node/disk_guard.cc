@@ -129,7 +129,8 @@ MemberId DiskGuard::voter_with_more_space(Instant now) const {
 }
 
 void DiskGuard::transfer_for_damage(Instant now) {
-  if (!sender_.needs_other_sender(now) || HOLDFAST_SEEDED_BUG(damaged_sender_keeps_leading)) return;
+  const bool is_needed = sender_.needs_other_sender(now) || repair_.wants_handover(now);
+  if (!is_needed || HOLDFAST_SEEDED_BUG(damaged_sender_keeps_leading)) return;
   // In a ring by ID, so that the leadership reaches an intact member even if several are damaged.
   std::vector<raft::FollowerStatus> followers = driver_.followers();
   std::ranges::sort(followers, {},
@@ -140,6 +141,7 @@ void DiskGuard::transfer_for_damage(Instant now) {
     // The core rejects a transfer to a learner.
     if (!is_current || !driver_.transfer_leadership(follower.id)) continue;
     sender_.yielded(now);
+    repair_.handed_over(now);
     return logging_.write(LogLevel::kWarn, "transfer_for_damage", {{"to", driver_.name_of(follower.id)}});
   }
 }

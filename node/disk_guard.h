@@ -1,6 +1,7 @@
 #pragma once
 
 #include "base/logging.h"
+#include "node/checkpoint/checkpoint_repair.h"
 #include "node/checkpoint/snapshot_sender.h"
 #include "node/driver.h"
 #include "node/options.h"
@@ -12,15 +13,16 @@
 namespace holdfast::node {
 
 /// Handles disks that are full or damaged. Rejects the writes for which a majority has no space, and
-/// transfers the leadership away from a member that is low on space or cannot send its checkpoint.
+/// transfers the leadership away from a member that is low on space or has a damaged checkpoint.
 class DiskGuard {
  public:
   DiskGuard(const Options& options, const state::Machine& machine, Driver& driver, SnapshotSender& sender,
-            const Shutdown& shutdown, LogSink& logging)
+            CheckpointRepair& repair, const Shutdown& shutdown, LogSink& logging)
       : options_(options),
         machine_(machine),
         driver_(driver),
         sender_(sender),
+        repair_(repair),
         shutdown_(shutdown),
         logging_(logging) {}
 
@@ -45,6 +47,7 @@ class DiskGuard {
   const state::Machine& machine_;
   Driver& driver_;
   SnapshotSender& sender_;
+  CheckpointRepair& repair_;
   const Shutdown& shutdown_;
   LogSink& logging_;
 

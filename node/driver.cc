@@ -118,7 +118,7 @@ void Driver::post_slice(void (Loop::*later)(Callback<void()>)) {
   }));
 }
 
-bool Driver::may_apply_next() const { return !held_ && !committed_.empty(); }
+bool Driver::may_apply_next() const { return !held_ && !held_for_repair_ && !committed_.empty(); }
 
 raft::Output Driver::step(raft::Input input) { return core_.step(ports_.loop.now(), std::move(input)); }
 
@@ -214,7 +214,18 @@ void Driver::abandon_install() { carry_out(step(raft::InstallAbandoned{})); }
 
 void Driver::installed(raft::Snapshot snapshot) {
   while (!committed_.empty() && committed_.front().index <= snapshot.index) committed_.pop_front();
-  carry_out(step(raft::Installed{std::move(snapshot)}));
+  carry_out(core_.installing() ? step(raft::Installed{std::move(snapshot)})
+                               : step(raft::Compact{snapshot.index}));
+}
+
+bool Driver::has_committed(const raft::Snapshot& snapshot) const {
+  const raft::Status now = status();
+  return term_at(snapshot.index) == snapshot.term && snapshot.index <= std::min(now.commit, now.durable);
+}
+
+void Driver::hold_for_repair(bool on) {
+  held_for_repair_ = on;
+  post_slice();
 }
 
 void Driver::send(MemberId to, raft::Body body) {

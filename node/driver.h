@@ -86,10 +86,15 @@ class Driver {
 
   /// While on, nothing is applied: the machine is about to be another.
   void hold_applying(bool on);
+  /// The same while this member waits for a checkpoint that is newer than its state.
+  void hold_for_repair(bool on);
 
   // A checkpoint from the leader, see raft::BeginInstall.
   bool begin_install(const raft::Snapshot& snapshot);
   void abandon_install();
+  /// The log has the checkpoint's last entry, committed and durable. Such a checkpoint is installed without
+  /// begin_install(), and the log continues meanwhile.
+  bool has_committed(const raft::Snapshot& snapshot) const;
   /// It is durable, and the machine is the one in it: what was to be applied up to there is in it.
   void installed(raft::Snapshot snapshot);
 
@@ -147,6 +152,7 @@ class Driver {
   LogTimes log_times_;
   raft::DiskSpace own_space_ = raft::DiskSpace::kEnough;
   bool held_ = false;
+  bool held_for_repair_ = false;
   bool applying_ = false;
   bool is_commit_urgent_ = false;
   bool slice_posted_ = false;

@@ -42,12 +42,15 @@ SnapshotSender::Options sender_options(const Options& options) {
   return sender;
 }
 
-/// Whether a follower must finish a checkpoint before it accepts more entries. It never waits for a
-/// checkpoint that would free nothing, or that may itself be waiting for a delete to free disk space.
-bool is_log_full(const Checkpointer& checkpointer, const Driver& driver, const Bounds& bounds,
-                 Index applied) {
-  return checkpointer.backlog() != Checkpointer::Backlog::kNormal && applied > checkpointer.newest() &&
-         driver.log_bytes() > bounds.checkpoint_backlog_bytes &&
+/// Whether a checkpoint is overdue, and would free memory.
+bool is_saving(const Checkpointer& checkpointer, Index applied) {
+  return checkpointer.backlog() != Checkpointer::Backlog::kNormal && applied > checkpointer.newest();
+}
+
+/// Whether a follower that waits for a checkpoint accepts no more entries. With little disk space, the
+/// checkpoint may itself be waiting for a delete.
+bool is_log_full(const Driver& driver, const Bounds& bounds) {
+  return driver.log_bytes() > bounds.checkpoint_backlog_bytes &&
          driver.disk_space() == raft::DiskSpace::kEnough;
 }
 
@@ -175,6 +178,7 @@ void Node::Impl::on_alarm() {
   if (retries_flush()) post_flush();
   check_memory();
   if (std::min(sender_.due(), log_sender_.due()) <= now()) run_sender();
+  if (!shutdown_.has_begun()) repair_.run(now());
   disk_.run(now());
   reporter_.report_waiting();
   if (shutdown_.due() <= now()) shutdown_.finish();
@@ -191,11 +195,11 @@ void Node::Impl::receive(raft::Message message) {
     contact_.heard(now());
     if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
-      if (!append->entries.empty() &&
-          is_log_full(checkpointer_, driver_, options_.bounds, machine_->applied()))
-        return;
+      const bool awaits_checkpoint = repair_.is_running() || is_saving(checkpointer_, machine_->applied());
+      if (!append->entries.empty() && awaits_checkpoint && is_log_full(driver_, options_.bounds)) return;
     }
   }
+  if (receive_for_repair(message)) return settle();
   if (const auto* digest = std::get_if<raft::StateDigest>(&message.body)) {
     if (comparison_.hear(message.from, *digest))
       driver_.send(message.from, raft::StateDigest{comparison_.own().index, comparison_.own().digest, true});
@@ -604,6 +608,7 @@ void Node::Impl::stop_leading() {
   grants_.fail_all(error);
   proposals_.refused(error);
   log_sender_.stop();
+  repair_grants_.stop();
   sender_.stop();
   membership_calls_.deposed(now() + options_.raft.election_timeout);
   disk_.stop_leading();
@@ -628,87 +633,6 @@ void Node::Impl::membership_changed(const raft::Membership& membership) {
   duties_.membership_changed();
   memory_.membership_changed(membership);
   reporter_.membership_changed(membership);
-}
-
-// --- Snapshots ---
-
-void Node::Impl::run_sender() {
-  const Index newest = checkpointer_.newest();
-  sender_.run(now(), log_sender_.run(now(), driver_.followers(), newest), newest);
-}
-
-std::optional<Index> Node::Impl::needed_by_senders() const {
-  const std::optional<Index> by_snapshot = sender_.needed();
-  const std::optional<Index> by_log = log_sender_.needed();
-  return by_snapshot && by_log ? std::min(by_snapshot, by_log) : std::max(by_snapshot, by_log);
-}
-
-void Node::Impl::send_from_disk(MemberId to, Index previous, Term previous_term,
-                                std::vector<raft::Entry> entries) {
-  driver_.send(to, raft::AppendEntries{previous, previous_term, driver_.status().commit, 0, Index(),
-                                       std::move(entries), driver_.disk_space() != raft::DiskSpace::kEnough});
-}
-
-void Node::Impl::piece_received(MemberId from, raft::InstallSnapshot piece) {
-  if (shutdown_.has_begun() || disk_.space().left != raft::DiskSpace::kEnough) return;
-  receiver_.receive(from, std::move(piece));
-}
-
-/// During the installation the member still responds to heartbeats, and the old machine can still be read.
-void Node::Impl::snapshot_received(const raft::Snapshot& snapshot) {
-  driver_.hold_applying(true);
-  checkpointer_.suspend(lifetime_.guard([this, snapshot] { install(snapshot); }));
-}
-
-void Node::Impl::install(const raft::Snapshot& snapshot) {
-  // This member may have caught up, or even been elected, during the transfer.
-  if (shutdown_.has_begun() || machine_->applied() >= snapshot.index || !driver_.begin_install(snapshot))
-    return give_up_install(false);
-  receiver_.install(options_.feature_level,
-                    [this, snapshot](const Result<void>& installed, state::Machine& fresh) {
-                      if (installed) {
-                        replace_machine(snapshot, fresh);
-                      } else {
-                        driver_.abandon_install();
-                        give_up_install(true);
-                        if (installed.error().code == Errc::kNotEnabled) outdated(installed.error());
-                      }
-                      settle();
-                    });
-}
-
-void Node::Impl::replace_machine(const raft::Snapshot& snapshot, state::Machine& fresh) {
-  INVARIANT(fresh.applied() == snapshot.index, "a checkpoint stands where its sender said");
-  INVARIANT(!is_serving_leader_, "whoever leads in leadership applies its own log");
-  const Revision before = machine_->revision();
-  watches_.replacing(fresh);
-  machine_->swap(fresh);
-  past_reads_.index().start();  // before the watches use it
-  watches_.replaced(before);
-  changes_.reset();
-  if (machine_->auth().mode() != auth::Mode::kOff) watches_.wake_all();
-  checkpointer_.replaced();
-  comparison_.reset();
-  ports_.logging.write(LogLevel::kInfo, "snapshot_installed",
-                       {{"index", snapshot.index},
-                        {"term", snapshot.term},
-                        {"revision", machine_->revision()},
-                        {"before", before}});
-  reporter_.report_feature_level(machine_->feature_level(), announced_level_);
-  // The skipped entries produce no replies or events, so the calls that wait for them must be repeated.
-  proposals_.passed_over(snapshot.index);
-  membership_calls_.passed_over();
-  grants_.fail_all(directory_.not_leader());
-  driver_.installed(snapshot);
-  driver_.hold_applying(false);
-  serve_reads();
-  notify_leader_waiters();
-}
-
-void Node::Impl::give_up_install(bool has_failed) {
-  receiver_.given_up(has_failed);
-  checkpointer_.resume();
-  driver_.hold_applying(false);
 }
 
 // --- Faults after which nothing more is applied ---
@@ -775,7 +699,7 @@ void Node::Impl::settle() {
   for (Instant other : {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(),
                         watches_.due(), membership_calls_.due(), log_sender_.due(), sender_.due(),
                         disk_.due(), shutdown_.due(), founding_wait_.due(), next_probe(), wall_clock_.due(),
-                        shutdown_.has_begun() ? kNever : checkpointer_.due(),
+                        shutdown_.has_begun() ? kNever : std::min(checkpointer_.due(), repair_.due()),
                         may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
                         retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "base/limits.h"
+#include "node/checkpoint/checkpoint_repair.h"
 #include "node/checkpoint/checkpointer.h"
 #include "node/checkpoint/log_sender.h"
 #include "node/checkpoint/snapshot_receiver.h"
@@ -98,6 +99,8 @@ class Node::Impl final : public DriverListener {
     sender_.receive(now(), from, reply);
   }
   void piece_received(MemberId from, raft::InstallSnapshot piece) override;
+  bool receive_for_repair(raft::Message& message);
+  void grant_repair(MemberId member, const raft::Repair& request);
   void snapshot_received(const raft::Snapshot& snapshot);
   void install(const raft::Snapshot& snapshot);
   void replace_machine(const raft::Snapshot& snapshot, state::Machine& fresh);
@@ -162,7 +165,13 @@ class Node::Impl final : public DriverListener {
   LogSender log_sender_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
-  DiskGuard disk_{options_, *machine_, driver_, sender_, shutdown_, ports_.logging};
+  CheckpointRepair repair_{{options_.raft.election_timeout, options_.snapshot_patience},
+                           *machine_,
+                           driver_,
+                           ports_.checkpoint_store,
+                           ports_.logging};
+  RepairGrants repair_grants_{options_.raft.election_timeout};
+  DiskGuard disk_{options_, *machine_, driver_, sender_, repair_, shutdown_, ports_.logging};
   StateComparison comparison_;
   MemberDirectory directory_{options_, *machine_, driver_};
   LeaderContact contact_{options_.raft.self, options_.raft.election_timeout};

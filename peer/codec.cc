@@ -83,6 +83,7 @@ std::size_t body_words(const raft::Body& body) {
                  },
                  [](const raft::ClockReading&) { return words_of<schema::ClockReading>(); },
                  [](const raft::OverloadReport&) { return words_of<schema::OverloadReport>(); },
+                 [](const raft::Repair&) { return words_of<schema::Repair>(); },
                  [](const raft::StateDigest&) { return words_of<schema::StateDigest>(); }},
       body);
 }
@@ -172,6 +173,12 @@ void fill(schema::RaftMessage::Builder out, const raft::ClockReading& reading) {
 
 void fill(schema::RaftMessage::Builder out, const raft::OverloadReport& report) {
   out.initOverloadReport().setBusyMs(report.busy_ms);
+}
+
+void fill(schema::RaftMessage::Builder out, const raft::Repair& repair) {
+  auto to = out.initRepair();
+  to.setStep(static_cast<std::uint8_t>(repair.step));
+  to.setApplied(repair.applied.value());
 }
 
 void fill(schema::RaftMessage::Builder out, const raft::TimeoutNow&) { out.setTimeoutNow(); }
@@ -346,6 +353,10 @@ Result<Decoded> read_message(schema::RaftMessage::Reader in) {
       break;
     case schema::RaftMessage::OVERLOAD_REPORT:
       message.body = raft::OverloadReport{in.getOverloadReport().getBusyMs()};
+      break;
+    case schema::RaftMessage::REPAIR:
+      message.body =
+          raft::Repair{raft::Repair::Step{in.getRepair().getStep()}, Index(in.getRepair().getApplied())};
       break;
     default:
       return bad("unknown message type");

@@ -141,9 +141,25 @@ struct OverloadReport {
   friend bool operator==(const OverloadReport&, const OverloadReport&) = default;
 };
 
+/// A member replaces its damaged checkpoint with the leader's. The node sends and receives this message, and
+/// the core ignores it. See node/checkpoint/checkpoint_repair.h.
+struct Repair {
+  /// Sent between members: DO NOT CHANGE THE ORDER.
+  enum class Step : std::uint8_t {
+    kWanted,
+    kGranted,  ///< from the leader
+    kRefused,  ///< from the leader, whose checkpoint is damaged too
+    kReady,    ///< the member applies nothing after `applied`
+    kEnded,
+  };
+  Step step = Step::kWanted;
+  Index applied;
+  friend bool operator==(const Repair&, const Repair&) = default;
+};
+
 using Body = std::variant<RequestVote, VoteReply, AppendEntries, AppendReply, TimeoutNow, InstallSnapshot,
                           InstallReply, ReadIndexRequest, ReadIndexReply, StateDigest, SurveyRequest,
-                          SurveyReply, ClockReading, OverloadReport>;
+                          SurveyReply, ClockReading, OverloadReport, Repair>;
 
 struct Message {
   MemberId from;

@@ -88,6 +88,7 @@ void receive(Replica& replica, const Message& message) {
                  [](const StateDigest&) {},  // the node's
                  [](const ClockReading&) {},
                  [](const OverloadReport&) {},
+                 [](const Repair&) {},
                  [](const SurveyRequest&) {},  // handled above
                  [](const SurveyReply&) {},
              },

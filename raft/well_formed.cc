@@ -55,6 +55,7 @@ bool check(Term, const TimeoutNow&) { return true; }
 bool check(Term, const SurveyRequest&) { return true; }
 bool check(Term, const ClockReading&) { return true; }
 bool check(Term, const OverloadReport&) { return true; }
+bool check(Term, const Repair&) { return true; }
 
 bool check(Term, const SurveyReply& reply) {
   return plausible(reply.term) && reply.last_term <= reply.term && plausible(reply.last_index);

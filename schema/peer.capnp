@@ -118,6 +118,7 @@ struct RaftMessage {
     surveyReply @13 :SurveyReply;
     clockReading @14 :ClockReading;  # only to members that announce feature level 11 or more
     overloadReport @15 :OverloadReport;  # only where the cluster's feature level is 11 or more
+    repair @16 :Repair;              # only where the cluster's feature level is 12 or more
   }
 }
 struct RequestVote {
@@ -181,6 +182,7 @@ struct StateDigest { index @0 :UInt64; digest @1 :UInt64; answer @2 :Bool; }
 struct SurveyReply { nonce @0 :UInt64; term @1 :UInt64; lastTerm @2 :UInt64; lastIndex @3 :UInt64; voters @4 :List(UInt64); }
 struct ClockReading { askedAt @0 :UInt64; wallMs @1 :UInt64; }  # wallMs is 0 in a request
 struct OverloadReport { busyMs @0 :UInt32; }
+struct Repair { step @0 :UInt8; applied @1 :UInt64; }  # step: raft::Repair::Step
 
 # A Membership as the log and its database keep it. Durable: fields are only ever added.
 struct Membership {

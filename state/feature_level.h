@@ -45,6 +45,7 @@ constexpr std::uint16_t kTimeline = kClocks;  ///< events of instances, locks an
 /// Leases have sequence numbers, and renewals are judged against the claims of their leases.
 constexpr std::uint16_t kLeaseOrder = kJudgedClaimsLevel;
 constexpr std::uint16_t kLargeValues = kLeaseOrder;  ///< a checkpoint stores each large value once
+constexpr std::uint16_t kRepair = kLeaseOrder;       ///< members understand raft::Repair
 }  // namespace level
 
 /// The highest level that this version understands.

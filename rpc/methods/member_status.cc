@@ -43,7 +43,8 @@ void add_fault_warnings(const MemberInfo& self, std::vector<node::Condition>& wa
   if (is_damaged(self.data_directory.log) || is_damaged(self.data_directory.checkpoint)) {
     warnings.push_back({"damaged",
                         "a file in its data directory is damaged, and it may be unable to restart; see "
-                        "event=storage_damaged in its log, save a backup, and replace its data"});
+                        "event=storage_damaged in its log; unless the member repairs itself, save a backup "
+                        "and replace its data"});
   }
   if (const milliseconds skew = self.node.clock_skew(); std::chrono::abs(skew) > auth::kMaxClockSkew) {
     const auto seconds = std::chrono::round<std::chrono::seconds>(std::chrono::abs(skew));

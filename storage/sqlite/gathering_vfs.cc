@@ -35,6 +35,7 @@ struct ReadAhead {
   std::string bytes;
   sqlite3_int64 at;       // of the first one
   sqlite3_int64 read_to;  // where the last read ended
+  std::size_t run_bytes;  // of the consecutive reads up to there
 
   bool has(int count, sqlite3_int64 from) const {
     return from >= at && from + count <= at + static_cast<sqlite3_int64>(bytes.size());
@@ -116,15 +117,18 @@ int write_and_tell(sqlite3_file* file) {
 
 /// Returns: how many bytes are worth reading from `at` on, where `count` are wanted.
 std::size_t bytes_to_read(sqlite3_file* real, const ReadAhead& ahead, int count, sqlite3_int64 at) {
-  const bool follows = at >= ahead.read_to && at - ahead.read_to <= kMostGap;
+  // Scattered values of a few pages must not cause long reads, so the length grows with the run.
+  const std::size_t wanted = std::min(kMostBytes, ahead.run_bytes);
   sqlite3_int64 size = 0;
-  if (!follows || real->pMethods->xFileSize(real, &size) != SQLITE_OK) return 0;
-  return size - at > count ? std::min(kMostBytes, static_cast<std::size_t>(size - at)) : 0;
+  if (wanted < 3 * static_cast<std::size_t>(count) || real->pMethods->xFileSize(real, &size) != SQLITE_OK)
+    return 0;
+  return size - at > count ? std::min(wanted, static_cast<std::size_t>(size - at)) : 0;
 }
 
 int read_below(sqlite3_file* file, void* to, int count, sqlite3_int64 at) {
   sqlite3_file* real = below(file);
   ReadAhead& ahead = *of(file).ahead;
+  if (at < ahead.read_to || at - ahead.read_to > kMostGap) ahead.run_bytes = 0;
   if (!ahead.has(count, at)) {
     ahead.bytes.resize(bytes_to_read(real, ahead, count, at));
     ahead.at = at;
@@ -133,6 +137,7 @@ int read_below(sqlite3_file* file, void* to, int count, sqlite3_int64 at) {
       ahead.bytes.clear();
   }
   ahead.read_to = at + count;
+  ahead.run_bytes += static_cast<std::size_t>(count);
   if (!ahead.has(count, at)) return real->pMethods->xRead(real, to, count, at);
   std::memcpy(to, ahead.bytes.data() + (at - ahead.at), static_cast<std::size_t>(count));
   return SQLITE_OK;

@@ -8,8 +8,9 @@ import sqlite3
 import unittest
 
 import bulk
-from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, Cluster, eventually
+from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, STABLE_LEADER, Cluster, eventually
 from faults import Faulty
+from load import Load, stored
 
 PAGE = 4096
 
@@ -29,6 +30,13 @@ def checkpoint(cluster):
     link = http.client.HTTPConnection(cluster.endpoint("n1"), timeout=60)
     link.request("POST", "/v3/maintenance/defragment", "{}")
     assert bulk.receive(link)[0] == 200
+
+
+def zero_page(path, text):
+    with open(path, "r+b") as file:
+        content = file.read()
+        file.seek(next(at for at in range(0, len(content), PAGE) if content[at:at + PAGE].count(text) > 400))
+        file.write(bytes(PAGE))
 
 
 class LargeValues(unittest.TestCase):
@@ -82,10 +90,7 @@ class LargeValues(unittest.TestCase):
             old = cluster.ok("put", "color", "vermilion" * 2000)["revision"]
             cluster.ok("put", "color", "blue" * 2000)
             cluster.kill("n1", signal.SIGTERM)
-            with open(cluster.dir / "n1" / "state.db", "r+b") as file:
-                content = file.read()
-                file.seek(next(at for at in range(0, len(content), PAGE) if content[at:at + PAGE].count(b"vermilion") > 400))
-                file.write(bytes(PAGE))
+            zero_page(cluster.dir / "n1" / "state.db", b"vermilion")
             restart(cluster)
 
             self.assertEqual(cluster.ok("get", "color")["entries"][0]["value"], "blue" * 2000)
@@ -95,6 +100,29 @@ class LargeValues(unittest.TestCase):
             cluster.ok("snapshot", "save", cluster.dir / "backup")
             restart(cluster, signal.SIGKILL)
             self.assertEqual(cluster.ok("get", "size")["entries"][0]["value"], "large" * 2000)
+
+    def test_a_damaged_leader_hands_over_and_repairs_itself_while_clients_write(self):
+        with Cluster(options=STABLE_LEADER) as cluster:
+            cluster.await_log("n1", AT_NEWEST_LEVEL)
+            old = cluster.ok("put", "color", "vermilion" * 2000)["revision"]
+            cluster.ok("put", "color", "blue")
+            cluster.ok("get", "color", endpoints=cluster.endpoint("n1"))
+            cluster.kill("n1", signal.SIGTERM)
+            zero_page(cluster.dir / "n1" / "state.db", b"vermilion")
+            restart(cluster)
+            eventually(lambda: cluster.run("leader", "transfer", "n1").status == 0, "n1 leads")
+
+            def read_old():
+                return cluster.run("get", "color", "--revision", old, "--serializable", endpoints=cluster.endpoint("n1"))
+
+            with Load(cluster) as load:
+                read_old()
+                cluster.await_log("n1", "event=transfer_for_damage")
+                cluster.await_log("n1", "event=repair_finished")
+                load.await_more()
+            self.assertEqual(read_old().json["entries"][0]["value"], "vermilion" * 2000)
+            restart(cluster, signal.SIGKILL)
+            self.assertEqual(stored(cluster, cluster.endpoint("n1")), stored(cluster, cluster.endpoint("n2")))
 
 
 if __name__ == "__main__":

@@ -142,8 +142,8 @@ class Damage(unittest.TestCase):
                 eventually(lambda: cluster.run("leader", "transfer", name).status == 0, f"{name} leads")
             cluster.start("n3")
             eventually(lambda: "event=snapshot_installed" in cluster.log("n3"), "n3 receives a snapshot", limit=40)
-            self.assertIn("damaged", conditions(cluster, "n1"))
-            self.assertEqual(metric(cluster, "n1", 'holdfast_storage_damaged{kind="checkpoint"}'), 1)
+            eventually(lambda: "event=repair_finished" in cluster.log("n1"), "n1 is repaired", limit=40)
+            self.assertEqual(metric(cluster, "n1", 'holdfast_storage_damaged{kind="checkpoint"}'), 0)
             for name in cluster.names:
                 found = cluster.ok("get", "color", "--revision", old, endpoints=cluster.endpoint(name))
                 self.assertEqual(found["entries"][0]["value"], "vermilion")
@@ -157,6 +157,8 @@ class Damage(unittest.TestCase):
             cluster.await_ready("n1")
             for words in (("get", "color", "--revision", old), ("history", "color"), ("watch", "color", "--from-revision", old)):
                 self.assertIn(b"is damaged on this member", cluster.run(*words).err)
+            self.assertIn("damaged", conditions(cluster, "n1"))
+            self.assertEqual(metric(cluster, "n1", 'holdfast_storage_damaged{kind="checkpoint"}'), 1)
             self.assertEqual(cluster.ok("get", "color")["entries"][0]["value"], "blue")
             cluster.ok("put", "size", "large")
             self.assertTrue(is_ready(cluster, "n1"))

@@ -91,6 +91,7 @@ std::vector<std::string> peer_frame_seeds() {
           message(raft::SurveyReply{7, Term(5), Term(4), Index(9), {MemberId(1)}}),
           message(raft::ClockReading{3, 4}),
           message(raft::OverloadReport{2000}),
+          message(raft::Repair{raft::Repair::Step::kReady, Index(7)}),
           bytes_of(for_calls) + bytes_of(peer::Call{1, Blob("call")}) + bytes_of(peer::Cancel{1}),
           bytes_of(peer::Answer{1, Blob("answer")}),
           bytes_of(peer::Answer{2, fail(Errc::kRevisionMismatch, "it has revision 7", Revision(7))}),

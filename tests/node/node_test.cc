@@ -141,7 +141,7 @@ struct SmallCheckpoints : OneNode {
 };
 
 struct CheckpointsOfFewBytes : SmallCheckpoints {
-  CheckpointsOfFewBytes() : SmallCheckpoints(1000, 200'000) {}
+  CheckpointsOfFewBytes() : SmallCheckpoints(1000, 1 << 20) {}
 };
 
 TEST_CASE_METHOD(SmallCheckpoints, "what one checkpoint does not bring up the next one does, at once") {
@@ -159,8 +159,8 @@ TEST_CASE_METHOD(CheckpointsOfFewBytes, "a checkpoint brings up fewer rows if th
   node.start();
   pass(node, std::chrono::seconds(4));
   REQUIRE(node.is_leader());
-  for (const char* key : {"/a", "/b", "/c", "/d", "/e"}) put(key + std::string(120'000, 'k'));
-  CHECK(take_checkpoints() == std::vector<std::size_t>{2, 2, 1});
+  for (char letter = 'a'; letter < 'a' + 20; ++letter) put(std::string(120'000, letter));
+  CHECK(take_checkpoints() == std::vector<std::size_t>{9, 9, 2});
 }
 
 TEST_CASE_METHOD(SmallCheckpoints, "a member that ends brings up all that is left before it does") {

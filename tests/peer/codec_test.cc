@@ -56,6 +56,7 @@ std::vector<raft::Message> one_of_each() {
       message_of(raft::SurveyReply{7, Term(5), Term(4), Index(9), {MemberId(1), MemberId(2)}}),
       message_of(raft::ClockReading{3, 4}),
       message_of(raft::OverloadReport{2000}),
+      message_of(raft::Repair{raft::Repair::Step::kReady, Index(7)}),
       message_of(raft::AppendReply{true, Index(1), {}, {}, 2, raft::DiskSpace::kLow, true}),
       message_of(raft::RequestVote{false, false, Index(1), Term(1), std::string(32, 'd')}),
       message_of(

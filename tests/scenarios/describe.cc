@@ -66,6 +66,7 @@ std::string body_of(const SurveyRequest&) { return "SurveyRequest"; }
 std::string body_of(const SurveyReply&) { return "SurveyReply"; }
 std::string body_of(const ClockReading&) { return "ClockReading"; }
 std::string body_of(const OverloadReport&) { return "OverloadReport"; }
+std::string body_of(const Repair&) { return "Repair"; }
 std::string body_of(const StateDigest& state) {
   return "state at " + std::to_string(state.index.value()) + " is " + std::to_string(state.digest);
 }

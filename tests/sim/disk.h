@@ -106,7 +106,8 @@ class Disk {
   /// Every sync takes this long from now on. Zero: as usual.
   virtual void set_sync_time(Duration /*time*/) {}
   /// No copy of the checkpoint can be made, until another member's checkpoint replaces it.
-  virtual void damage_checkpoint() {}
+  virtual void set_checkpoint_damaged(bool /*is_damaged*/) {}
+  virtual bool is_checkpoint_damaged() const { return false; }
   /// What is written to the log from now on stands for its last commit.
   virtual void begin_last_commit() {}
   /// That commit is discarded at the next start. Requires: no process. Returns: false if it cannot.

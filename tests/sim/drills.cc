@@ -68,14 +68,19 @@ void World::skew_clock(Member& leader) {
   check("after all clocks were corrected");
 }
 
-/// The check is that the world comes to rest, with the follower up to date.
+/// The world must also come to rest, with the follower up to date.
 void World::damage_checkpoint(Member& leader, Member& follower) {
   follower.crash();
-  leader.disk().damage_checkpoint();
+  leader.disk().set_checkpoint_damaged(true);
+  if (options_.voters == 5)
+    members_[follower.number() % options_.voters]->disk().set_checkpoint_damaged(true);
   const Index needed = leader.node()->status().last;
   if (!run_until(std::chrono::seconds(20), [&] { return leader.disk().durable().base > needed; }))
     verdict_.fail(Invariant::kBoundedMemory, "the log is not compacted while a member is down");
   follower.start();
+  const auto is_damaged = [](const auto& member) { return member->disk().is_checkpoint_damaged(); };
+  if (!run_until(std::chrono::seconds(30), [&] { return std::ranges::none_of(members_, is_damaged); }))
+    verdict_.fail(Invariant::kProgress, "a damaged checkpoint is not repaired" + standing());
 }
 
 }  // namespace holdfast::sim

@@ -31,10 +31,11 @@ void Faults::cause_one() {
   Member& member = random_.chance(30) ? leader() : any();
   Duration a_while = this->a_while();
   const auto kind = draw_weighted(
-      random_, {options_.crash, options_.crash_all, options_.stop, options_.pause, options_.partition,
-                options_.clog, options_.slow_disk, options_.crash_leader, options_.usurp, options_.oversleep,
-                options_.hand_over, options_.wipe, options_.failing_disk, options_.full_disk,
-                options_.flipped_bit, options_.older_copy, options_.empty_disks, options_.damaged_commit});
+      random_,
+      {options_.crash, options_.crash_all, options_.stop, options_.pause, options_.partition, options_.clog,
+       options_.slow_disk, options_.crash_leader, options_.usurp, options_.oversleep, options_.hand_over,
+       options_.wipe, options_.failing_disk, options_.full_disk, options_.flipped_bit, options_.older_copy,
+       options_.empty_disks, options_.damaged_commit, options_.damaged_checkpoint});
   if (!kind) return;
   switch (*kind) {
     case 0:
@@ -75,6 +76,10 @@ void Faults::cause_one() {
       return empty_disks(a_while);
     case 17:
       return damage_commit(member, a_while);
+    case 18:
+      member.disk().set_checkpoint_damaged(true);
+      return schedule_.after(std::chrono::seconds(4),
+                             [&member] { member.disk().set_checkpoint_damaged(false); });
     default:
       return rot(member, a_while);
   }

@@ -33,11 +33,12 @@ struct FaultOptions {
   std::uint64_t wipe = 2;
   std::uint64_t failing_disk = 1;
   std::uint64_t full_disk = 2;
-  std::uint64_t flipped_bit = 1;     ///< on a minority's disks only
-  std::uint64_t older_copy = 4;      ///< a disk is put back to what it was, or cloned
-  std::uint64_t empty_disks = 1;     ///< most founders start with new disks, and get theirs back
-  std::uint64_t damaged_commit = 0;  ///< the last acknowledged writes to a log are unreadable
-  bool sqlite = false;               ///< on the real store, which cannot be cloned here
+  std::uint64_t flipped_bit = 1;         ///< on a minority's disks only
+  std::uint64_t older_copy = 4;          ///< a disk is put back to what it was, or cloned
+  std::uint64_t empty_disks = 1;         ///< most founders start with new disks, and get theirs back
+  std::uint64_t damaged_commit = 0;      ///< the last acknowledged writes to a log are unreadable
+  std::uint64_t damaged_checkpoint = 0;  ///< until it is repaired, or the damage is compacted away
+  bool sqlite = false;                   ///< on the real store, which cannot be cloned here
 };
 
 /// Causes trouble, until it is told to end.

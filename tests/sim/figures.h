@@ -12,6 +12,7 @@ enum class Figure : std::size_t {
   kCompacted,       ///< a member's log begins further on
   kReadFromLog,     ///< a leader read compacted entries from its disk
   kCheckpoint,      ///< a checkpoint was installed in place of a log
+  kRepaired,        ///< it replaced a damaged one
   kAdded,           ///< a learner, by a committed membership, as those below
   kPromoted,        ///< a learner became a voter
   kRemoved,         ///< whatever it was
@@ -93,7 +94,7 @@ enum class Figure : std::size_t {
 };
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
-constexpr std::size_t kFigures = 77;
+constexpr std::size_t kFigures = 78;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -102,6 +103,7 @@ constexpr std::string_view name_of(Figure figure) {
   constexpr std::string_view kNames[kFigures] = {"compacted",
                                                  "read_from_log",
                                                  "images",
+                                                 "repaired",
                                                  "added",
                                                  "promoted",
                                                  "removed",

@@ -122,6 +122,7 @@ class Member::Process final : public node::Loop,
     });
   }
   void drop_history(Revision first) override { member_.disk_->drop_history(first); }
+  bool is_damaged() const override { return member_.disk_->is_checkpoint_damaged(); }
 
   // node::SnapshotStore
   void make(Callback<void(Result<node::SnapshotFile>)> done) override {
@@ -140,12 +141,13 @@ class Member::Process final : public node::Loop,
   }
   void install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                Callback<void(Result<void>)> done) override {
-    member_.disk_->install(
-        std::move(at), std::move(into),
-        in_process<Result<void>>([this, done = std::move(done)](Result<void> result) mutable {
-          if (result) member_.verdict_.count(Figure::kCheckpoint);
-          done(std::move(result));
-        }));
+    member_.disk_->install(std::move(at), std::move(into),
+                           in_process<Result<void>>([this, repairs = is_damaged(),
+                                                     done = std::move(done)](Result<void> result) mutable {
+                             if (result && repairs) member_.verdict_.count(Figure::kRepaired);
+                             if (result) member_.verdict_.count(Figure::kCheckpoint);
+                             done(std::move(result));
+                           }));
   }
 
   // node::Transport

@@ -57,7 +57,8 @@ class ModelDisk final : public Disk {
   void empty() override;
   bool flip_bit() override { return false; }
   void set_sync_time(Duration time) override { pace_.set_sync_time(time); }
-  void damage_checkpoint() override { is_checkpoint_damaged_ = true; }
+  void set_checkpoint_damaged(bool is_damaged) override { is_checkpoint_damaged_ = is_damaged; }
+  bool is_checkpoint_damaged() const override { return is_checkpoint_damaged_; }
   void begin_last_commit() override { before_last_commit_ = durable_; }
   bool damage_last_commit() override;
   void wipe() override;

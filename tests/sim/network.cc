@@ -22,9 +22,10 @@ void Network::send(const Greeting& from, raft::Message message) {
 }
 
 void Network::carry(Letter letter) {
-  static constexpr const char* kinds[] = {
-      "vote?",       "vote",       "append",       "appended", "timeout_now",  "install", "installed",
-      "read_index?", "read_index", "state_digest", "survey",   "survey reply", "clock",   "overload"};
+  static constexpr const char* kinds[] = {"vote?",       "vote",         "append",    "appended",
+                                          "timeout_now", "install",      "installed", "read_index?",
+                                          "read_index",  "state_digest", "survey",    "survey reply",
+                                          "clock",       "overload",     "repair"};
   static_assert(std::size(kinds) == std::variant_size_v<raft::Body>);
   schedule_.after(delay(), [this, letter = std::move(letter)]() mutable {
     raft::Message& message = letter.message;

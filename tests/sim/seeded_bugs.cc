@@ -171,6 +171,8 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"damaged_commit_is_taken_for_a_torn_write", "a member that has lost acknowledged writes votes", 1000},
       {"damaged_sender_keeps_leading", "a leader that cannot send its checkpoint stays the leader", 20,
        kFirstDrillSeed},
+      {"repair_keeps_applying", "a damaged member is always ahead of the snapshot that it waits for", 20,
+       kFirstDrillSeed},
       {"heartbeat_proves_freshness", "a member is taken to be current because it has a leader", 200},
       {"leader_trusts_its_own_clock", "a leader stamps commands with a time that the others reject", 20,
        kFirstDrillSeed},

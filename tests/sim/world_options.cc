@@ -260,6 +260,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   options.disk.tears = options.voters > 1 && random.chance(25);
   if (options.disk.tears) options.faults.damaged_commit = 6;
+  if (!options.disk.sqlite && random.chance(15)) options.faults.damaged_checkpoint = 6;
   return options;
 }
 

@@ -72,6 +72,8 @@ TEST_CASE("the space of history that was removed is given back, slice by slice")
   CHECK(store.file_bytes() > 96'000'000);
   CHECK(store.checkpoints->use().history > 96'000'000);
   store.checkpoints->drop_history(Revision(1601 - left));
+  // The removal first waits for another large checkpoint to carry it.
+  CHECK(store.work() + store.work() == 2);
   CHECK(store.work() > 5);
   // Checkpoints would use it again.
   CHECK(store.checkpoints->use().unused < 17 * kMiB + store.wal_bytes());

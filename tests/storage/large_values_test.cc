@@ -223,6 +223,7 @@ TEST_CASE("a zeroed page that a read or a verification meets does not fail the o
       }
       if (reads && verifies) damaged.store->verify([](CheckpointFiles&, const Result<void>&) {});
       while (damaged.turn() == Maintenance::kMoreNow) continue;
+      if (!damaged.here.loop.fatal().empty()) return false;
       damaged.store->write({}, {pack_with_values(kPacks + 2, 4)});
       const bool is_durable = damaged.commit(2);
       if (reads && damaged.store->is_damaged()) ++found;

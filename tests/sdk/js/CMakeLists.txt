@@ -11,3 +11,4 @@ foreach(file ${files})
   set_tests_properties("sdk js only: ${name}" PROPERTIES LABELS sdk FIXTURES_REQUIRED sdk_js TIMEOUT 600 SKIP_RETURN_CODE 77 COST 10
                        ENVIRONMENT "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
+holdfast_compiler_tests("sdk js only: package")

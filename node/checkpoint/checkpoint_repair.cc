@@ -1,0 +1,117 @@
+#include "node/checkpoint/checkpoint_repair.h"
+
+#include "base/seeded_bug.h"
+
+namespace holdfast::node {
+
+namespace {
+
+using Step = raft::Repair::Step;
+
+// In units of ask_again. The member gives up before the leader grants the next repair.
+constexpr int kSilenceOfLeader = 4;
+constexpr int kSilenceOfMember = 6;
+
+}  // namespace
+
+/// The store reports its new checkpoint as intact before the node learns of the installation.
+bool CheckpointRepair::is_wanted(Instant now) const {
+  return (is_running() || store_.is_damaged()) && machine_.feature_level() >= state::level::kRepair &&
+         failures_ < kMaxFailures && now >= not_before_ &&
+         driver_.own_disk_space() == raft::DiskSpace::kEnough;
+}
+
+void CheckpointRepair::run(Instant now) {
+  if (is_running()) {
+    if (term_ != driver_.term() || now > granted_at_ + kSilenceOfLeader * options_.ask_again ||
+        !is_wanted(now)) {
+      logging_.write(LogLevel::kInfo, "repair_interrupted", {});
+      end();
+    } else if (now > deadline_) {
+      fail(now, "the leader sent no snapshot");
+    }
+  }
+  if (!is_wanted(now) || driver_.role() == raft::Role::kLeader || refused_in_ == driver_.term()) {
+    next_run_ = kNever;
+  } else if (next_run_ == kNever || now >= next_run_) {
+    ask(now);
+  }
+}
+
+void CheckpointRepair::ask(Instant now) {
+  next_run_ = now + options_.ask_again;
+  if (const MemberId leader = driver_.status().leader)
+    driver_.send(leader, raft::Repair{is_running() ? Step::kReady : Step::kWanted, machine_.applied()});
+}
+
+void CheckpointRepair::receive(Instant now, Step step) {
+  if (!is_wanted(now)) return;
+  if (step == Step::kRefused && refused_in_ != driver_.term()) {
+    refused_in_ = driver_.term();
+    logging_.write(LogLevel::kWarn, "repair_failed", {{"reason", "the leader's checkpoint is damaged too"}});
+    return end();
+  }
+  if (step != Step::kGranted || refused_in_ == driver_.term()) return;
+  granted_at_ = now;
+  if (is_running()) return;
+  term_ = driver_.term();
+  piece_received(now);
+  driver_.hold_for_repair(!HOLDFAST_SEEDED_BUG(repair_keeps_applying));
+  logging_.write(LogLevel::kWarn, "repair_begun", {{"index", machine_.applied()}});
+  ask(now);
+}
+
+void CheckpointRepair::installed(Instant now) {
+  if (!is_running()) return;
+  logging_.write(LogLevel::kInfo, "repair_finished", {{"index", machine_.applied()}});
+  not_before_ = now + kRepairInterval;
+  failures_ = handovers_ = 0;
+  end();
+}
+
+void CheckpointRepair::fail(Instant now, const char* reason) {
+  if (!is_running()) return;
+  ++failures_;
+  logging_.write(LogLevel::kWarn, "repair_failed",
+                 {{"reason", reason}, {"attempts_left", kMaxFailures - failures_}});
+  not_before_ = now + options_.patience;
+  end();
+}
+
+void CheckpointRepair::end() {
+  if (!is_running()) return;
+  const MemberId leader = driver_.status().leader;
+  if (leader && term_ == driver_.term()) driver_.send(leader, raft::Repair{Step::kEnded, {}});
+  term_.reset();
+  driver_.hold_for_repair(false);
+}
+
+std::optional<raft::Repair> RepairGrants::receive(Instant now, MemberId from, const raft::Repair& request,
+                                                  bool is_damaged) {
+  if (granted_ && (granted_->member == from || now >= granted_->until)) granted_.reset();
+  if (request.step != Step::kWanted && request.step != Step::kReady) return std::nullopt;
+  if (is_damaged) return raft::Repair{Step::kRefused, {}};
+  if (granted_) return std::nullopt;
+  granted_ = {from, now + kSilenceOfMember * ask_again_, std::nullopt};
+  if (request.step == Step::kReady) granted_->applied = request.applied;
+  return raft::Repair{Step::kGranted, {}};
+}
+
+std::optional<Index> RepairGrants::awaited(Index newest_checkpoint) const {
+  return granted_ && granted_->applied >= newest_checkpoint ? granted_->applied : std::nullopt;
+}
+
+std::vector<raft::FollowerStatus> RepairGrants::with_repair(Instant now,
+                                                            std::vector<raft::FollowerStatus> followers,
+                                                            Index newest_checkpoint) const {
+  if (!granted_ || now >= granted_->until || !granted_->applied || awaited(newest_checkpoint))
+    return followers;
+  for (raft::FollowerStatus& follower : followers) {
+    if (follower.id != granted_->member) continue;
+    follower.pace = raft::Pace::kNeedsSnapshot;
+    follower.match = *granted_->applied;  // the sender then uses only a copy above this index
+  }
+  return followers;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,122 @@
+#include "node/checkpoint/checkpoint_repair.h"
+
+#include <memory>
+#include <variant>
+
+#include "tests/catch.h"
+#include "tests/node/one_node.h"
+
+namespace holdfast::node {
+namespace {
+
+using std::chrono::seconds;
+using Step = raft::Repair::Step;
+
+TEST_CASE("a leader grants one repair at a time, and sends only a checkpoint above the member's state") {
+  constexpr MemberId kFirst(2);
+  constexpr MemberId kSecond(3);
+  RepairGrants grants(seconds(1));
+  Instant now(seconds(100));
+  const auto is_granted = [&](MemberId member, Step step) {
+    const std::optional<raft::Repair> reply = grants.receive(now, member, {step, Index(50)}, false);
+    return reply && reply->step == Step::kGranted;
+  };
+  const auto gets = [&](std::uint64_t checkpoint) {
+    raft::FollowerStatus follower;
+    follower.id = kFirst;
+    return grants.with_repair(now, {follower}, Index(checkpoint)).front().pace == raft::Pace::kNeedsSnapshot;
+  };
+  CHECK(is_granted(kFirst, Step::kWanted));
+  CHECK_FALSE(gets(60));
+  CHECK(is_granted(kFirst, Step::kReady));
+  CHECK(grants.awaited(Index(50)) == Index(50));
+  CHECK_FALSE(gets(50));
+  CHECK(gets(51));
+  CHECK_FALSE(is_granted(kSecond, Step::kWanted));
+  CHECK_FALSE(is_granted(kSecond, Step::kEnded));
+  CHECK(gets(51));
+
+  SECTION("until the member has finished") { is_granted(kFirst, Step::kEnded); }
+  SECTION("until the member is silent") { now += seconds(6); }
+  CHECK_FALSE(gets(51));
+  CHECK(is_granted(kSecond, Step::kWanted));
+  CHECK(grants.receive(now, kSecond, {Step::kReady, {}}, true).value().step == Step::kRefused);
+}
+
+/// A follower with a damaged checkpoint, whose leader is the test.
+struct DamagedFollower : OneNode {
+  static constexpr MemberId kLeader{2};
+  static raft::Restored with_leader() {
+    raft::Restored restored = alone();
+    restored.membership.voters.push_back({kLeader, "n2", "n2:2380", "data-2"});
+    return restored;
+  }
+
+  DamagedFollower() {
+    node.start();
+    node.peer_connected(kLeader, "n2:2379", {"data-2"});
+    append(state::RaiseFeatureLevel{state::level::kRepair});
+    checkpoints.damaged = true;
+  }
+  void send(raft::Body body) {
+    node.receive({kLeader, MemberId(1), Term(1), std::move(body)});
+    settle();
+  }
+  void append(state::Operation operation) {
+    const Index last = node.status().last;
+    const Blob command = *state::encode({{}, ClusterTime(0), std::move(operation)});
+    send(raft::AppendEntries{last,
+                             last ? Term(1) : Term(),
+                             last.next(),
+                             0,
+                             Index(),
+                             {{Term(1), last.next(), raft::EntryKind::kCommand, command, nullptr}}});
+  }
+  /// The leader answers every request for that long. Returns: the number of requests to start a repair.
+  int answer(Duration time, std::optional<Step> reply) {
+    int wanted = 0;
+    for (const Instant end = loop.now() + time; loop.now() < end;) {
+      send(raft::AppendEntries{node.status().last, Term(1), node.status().last, 0, Index(), {}});
+      pass(node, milliseconds(500));
+      checkpoints.sync();
+      for (const raft::Message& message : std::exchange(transport.sent, {})) {
+        const auto* const request = std::get_if<raft::Repair>(&message.body);
+        if (request == nullptr || request->step == Step::kEnded) continue;
+        wanted += request->step == Step::kWanted ? 1 : 0;
+        if (reply) send(raft::Repair{*reply, {}});
+      }
+    }
+    return wanted;
+  }
+  bool applies() {
+    append(config::Put{"key", Blob("value"), {}, {}});
+    return node.machine().applied() == node.status().last;
+  }
+
+  Node node{options(), ports(), with_leader(), std::make_unique<state::Machine>()};
+};
+
+TEST_CASE_METHOD(DamagedFollower,
+                 "a damaged member stops applying only while the leader serves it, and keeps storing") {
+  CHECK(answer(seconds(3), std::nullopt) > 1);
+  CHECK(applies());
+  CHECK(answer(seconds(10), Step::kGranted) == 1);
+  checkpoints.damaged = false;  // as at the end of the installation
+  answer(seconds(2), Step::kGranted);
+  CHECK_FALSE(applies());
+  CHECK(node.status().durable == node.status().last);
+  answer(seconds(6), std::nullopt);
+  CHECK(applies());
+}
+
+TEST_CASE_METHOD(DamagedFollower,
+                 "a damaged member stops asking if there is no healthy copy, or none arrives") {
+  SECTION("the leader is damaged too") { CHECK(answer(seconds(60), Step::kRefused) == 1); }
+  SECTION("no snapshot arrives") {
+    CHECK(answer(std::chrono::minutes(30), Step::kGranted) == CheckpointRepair::kMaxFailures);
+  }
+  CHECK(applies());
+}
+
+}  // namespace
+}  // namespace holdfast::node
