@@ -5,7 +5,17 @@ find_package(nlohmann_json CONFIG REQUIRED)
 find_package(CLI11 CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
 find_package(SQLite3 REQUIRED)
+# Installed programs must find the libraries of another prefix too.
+if(CMAKE_PREFIX_PATH OR DEFINED ENV{CMAKE_PREFIX_PATH})
+  option(CMAKE_INSTALL_RPATH_USE_LINK_PATH "Installed programs load their libraries from where the build found them" ON)
+endif()
+# CMake remembers the libraries that it has found, and would mix them with those of the new prefix.
+if(DEFINED HOLDFAST_SEARCHED_PREFIXES AND NOT HOLDFAST_SEARCHED_PREFIXES STREQUAL "${CMAKE_PREFIX_PATH}")
+  message(FATAL_ERROR "CMAKE_PREFIX_PATH has changed since this directory was configured. Run cmake again with --fresh.")
+endif()
+set(HOLDFAST_SEARCHED_PREFIXES "${CMAKE_PREFIX_PATH}" CACHE INTERNAL "")
 if(NOT HOLDFAST_SERVER)
+  set(unused ${HOLDFAST_CONSOLE_WORK_DIR}) # the presets set it, and CMake would warn about it
   return()
 endif()
 
@@ -16,7 +26,11 @@ find_program(HOLDFAST_PROTOC protoc REQUIRED)
 # holdfast_pkg_config_library(NAME MODULE): defines the target holdfast_NAME. Of the module's compiler options it takes
 # only the macros, because others, such as RE2's -pthread or -std, would make the precompiled headers unusable.
 function(holdfast_pkg_config_library name module)
-  pkg_check_modules(HOLDFAST_${name} REQUIRED ${module})
+  pkg_check_modules(HOLDFAST_${name} ${module})
+  if(NOT HOLDFAST_${name}_FOUND)
+    message(FATAL_ERROR "The server needs the library ${module}, which pkg-config did not find. Run scripts/deps, add the "
+                        "library's prefix to CMAKE_PREFIX_PATH, or build without the server with -DHOLDFAST_SERVER=OFF.")
+  endif()
   set(macros ${HOLDFAST_${name}_CFLAGS_OTHER})
   list(FILTER macros INCLUDE REGEX ^-D)
   list(REMOVE_ITEM macros -DNOMINMAX) # Abseil's, for Windows

@@ -39,6 +39,14 @@ holdfast_find_archives(archives capnp-rpc libssl sqlite3)
 if(NOT archives)
   return()
 endif()
+# An archive of another installation may not fit the headers that the objects were compiled with.
+foreach(shared ${OPENSSL_SSL_LIBRARY} ${SQLite3_LIBRARIES})
+  cmake_path(REPLACE_EXTENSION shared a OUTPUT_VARIABLE archive)
+  if(NOT EXISTS ${archive})
+    message(STATUS "holdfast-static is not built, because ${archive} is missing")
+    return()
+  endif()
+endforeach()
 
 # Debian has no static library of toml++, but its headers contain the implementation.
 set(toml ${PROJECT_BINARY_DIR}/generated/toml_implementation.cc)

@@ -10,7 +10,7 @@ add_custom_target(console_bundle
                   COMMAND ${CMAKE_COMMAND} -DENABLED=${HOLDFAST_CONSOLE} -DSOURCE=${CMAKE_CURRENT_SOURCE_DIR}
                           -DWORK=${HOLDFAST_CONSOLE_WORK_DIR} -DOUTPUT=${embedded} -DLICENSES=${licenses}
                           -P ${PROJECT_SOURCE_DIR}/cmake/EmbedConsole.cmake
-                  BYPRODUCTS ${embedded} COMMENT "Updating the web console" VERBATIM)
+                  BYPRODUCTS ${embedded} COMMENT "Updating the web console" JOB_POOL compilers VERBATIM)
 
 add_library(holdfast_console OBJECT ${embedded})
 add_dependencies(holdfast_console console_bundle)

@@ -17,7 +17,7 @@ select_labels() {
     label_packages+=("${words[@]}")
   done <"$(dirname "${BASH_SOURCE[0]}")/../tests/labels.txt"
   if [ ${#labels[@]} -eq 0 ]; then
-    echo "$0: no test label matches \"$2\". Choose from: $(printf '%s\n' "${known[@]}" | sort -u | xargs)" >&2
+    echo "$0: no test label matches \"$2\"$([ "$1" = all ] || echo " in the $1 tier"). Choose from: $(printf '%s\n' "${known[@]}" | sort -u | xargs)" >&2
     exit 2
   fi
 }

@@ -49,6 +49,29 @@ class BuildResources(unittest.TestCase):
 
     def test_the_user_may_choose_the_jobs(self):
         self.assertEqual(self.choice("0::/", {}, "-DHOLDFAST_BUILD_MIB=9000", CMAKE_BUILD_PARALLEL_LEVEL="3"), (3, 3000))
+        self.assertEqual(self.choice("0::/", {}, "-DHOLDFAST_BUILD_MIB=9000", "-DCMAKE_BUILD_PARALLEL_LEVEL=1"), (1, 9000))
+        done = self.run_script("0::/", {"memory.max": 2048 * MIB}, CMAKE_BUILD_PARALLEL_LEVEL="16")
+        self.assertIn("Each of the 16 compilers needs 2 GiB", done.stderr)
+
+    def test_unusual_names_numbers_and_variables_do_not_hide_a_limit(self):
+        self.assertEqual(self.choice("0::/café/x", {"café/memory.max": 1950 * MIB}), (1, 1950))
+        files = {"memory/memory.limit_in_bytes": 2**64 - 1, "memory/a/memory.limit_in_bytes": 1950 * MIB}
+        self.assertEqual(self.choice("4:memory:/a", files), (1, 1950))
+        self.assertEqual(self.choice("0::/", {}, "-DHOLDFAST_BUILD_MIB=9000000", OMP_NUM_THREADS="999")[0], CORES)
+
+    def test_a_source_path_is_not_a_pattern(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "c++ (1)"
+        (root / "nested").mkdir(parents=True)
+        for name in ("own.cc", "nested/other.cc", "nested/CMakeLists.txt"):
+            (root / name).touch()
+        (root / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 3.25)
+            project(sources NONE)
+            include("{SCRIPT.with_name("Module.cmake")}")
+            holdfast_sources(found)
+            message(STATUS "found=${{found}}")
+        """)
+        done = subprocess.run(["cmake", "-G", "Ninja", "-S", root, "-B", root.parent / "build"], capture_output=True, text=True, timeout=60)
+        self.assertIn(f"found={root}/own.cc\n", done.stdout, done.stderr)
 
     def test_too_little_memory_gets_a_warning_and_one_job(self):
         done = self.run_script("0::/", {"memory.max": 1024 * MIB})

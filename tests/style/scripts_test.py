@@ -17,7 +17,8 @@ STAND_INS = {
     "apt-get": """[[ $* == *" install "* ]] || exit 0
         "$DPKG_ROOT/usr/sbin/policy-rc.d"; echo "policy $?" >>"$DPKG_ROOT/calls"
         for word; do touch "$DPKG_ROOT/installed/$word"; done; exit "${APT_STATUS:-0}" """,
-    "ctest": """mkdir -p build/release/Testing
+    "ctest": """[ "$1" != --help ] || { echo "  -V,--verbose  = Enable verbose output from tests."; exit; }
+        mkdir -p build/release/Testing
         [ -z "$RESULT" ] || echo "<testsuite>$RESULT</testsuite>" >build/release/Testing/results.xml; exit "${CTEST_STATUS:-0}" """,
 }
 PASSED = '<testcase name="a" status="run"/>'
@@ -76,6 +77,21 @@ class Scripts(unittest.TestCase):
     def test_an_unknown_label_fails_before_anything_is_installed(self):
         self.assertRegex(self.script("test -L typo", 2), 'no test label matches "typo".* raft ')
         self.assertEqual(self.installed(), set())
+
+    def test_help_and_wrong_arguments_install_and_build_nothing(self):
+        for command in ("quickstart --help", "build --help", "test --help", "test-presets --help"):
+            self.assertIn(f"scripts/{command.split()[0]}", self.script(command))
+            self.assertEqual(self.calls("cmake") + self.calls("apt-get"), [])
+        for command in ("quickstart typo", "build -j1", "test typo", "test --typo", "test -R", "test-presets asan typo"):
+            self.assertIn(command.split()[-1], self.script(command, 2))
+            self.assertEqual(self.calls("cmake") + self.calls("apt-get"), [])
+        self.assertIn("JOBS", self.script("test-presets asan", 2, JOBS="many"))
+
+    def test_a_label_and_the_options_of_ctest_may_be_written_in_any_form(self):
+        for command in ("test -Lraft -R vote", "test --label-regex=raft -V -R vote"):
+            self.script(command)
+            self.assertRegex(self.calls("cmake")[-1], "--target test_raft$")
+            self.assertIn("-R vote", self.calls("ctest")[-1])
 
     def test_a_failure_is_not_retried(self):
         self.script("test -L raft", 1, CTEST_STATUS="8", RESULT='<testcase name="a" status="fail"/>')
