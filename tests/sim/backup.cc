@@ -6,7 +6,6 @@
 
 #include "raft/quorum.h"
 #include "state/backup_rows.h"
-#include "state/row_codec.h"
 
 namespace holdfast::sim {
 
@@ -63,9 +62,8 @@ Result<StoredCheckpoint> backup_of(const StoredCheckpoint& checkpoint) {
   if (!last) return fail(last.error());
   for (RowChange& change : *last) change_row(backup, std::move(change));
   for (const auto& [key, row] : backup.rows) {
-    if (row.first != state::kConfigTable) continue;
-    const auto id = static_cast<ValueId>(std::get<std::int64_t>(row.second.back()));
-    if (id != 0) backup.values.emplace(id, checkpoint.values.at(id));
+    if (const ValueId id = value_id_of(row.first, row.second))
+      backup.values.emplace(id, checkpoint.values.at(id));
   }
   return backup;
 }

@@ -116,6 +116,11 @@ void drop_oldest_pack(StoredCheckpoint& checkpoint) {
   checkpoint.replaced.erase(checkpoint.dropped);
 }
 
+ValueId value_id_of(std::size_t table, const Row& row) {
+  const bool has_id = state::table_descriptions().at(table).columns.back().name == kValueIdColumn;
+  return has_id ? static_cast<ValueId>(std::get<std::int64_t>(row.back())) : 0;
+}
+
 ValueReader values_of(const StoredCheckpoint& checkpoint) {
   return [&checkpoint](ValueId id) -> Result<Blob> {
     const auto found = checkpoint.values.find(id);

@@ -27,6 +27,8 @@ void change_row(StoredCheckpoint& checkpoint, RowChange change);
 void add_pack(StoredCheckpoint& checkpoint, const node::HistoryPack& pack);
 /// Also removes the values that the pack has replaced. Requires: a pack.
 void drop_oldest_pack(StoredCheckpoint& checkpoint);
+/// Zero if the row refers to no large value.
+ValueId value_id_of(std::size_t table, const Row& row);
 /// Valid while `checkpoint` is.
 ValueReader values_of(const StoredCheckpoint& checkpoint);
 /// The machine that a start makes of it. Errors: kCorrupt.

@@ -157,7 +157,10 @@ Result<void> SqliteDisk::found(const raft::Membership& founding, const Backup* b
 Result<storage::FirstCheckpoint> SqliteDisk::write_first_checkpoint(const StoredCheckpoint& state) {
   const storage::FirstCheckpoint first{state.applied, storage::checkpoint_file_name(state.applied)};
   std::vector<RowChange> rows;
-  for (const auto& [key, row] : state.rows) rows.push_back({row.first, false, row.second});
+  for (const auto& [key, row] : state.rows) {
+    RowChange& change = rows.emplace_back(RowChange{row.first, false, row.second});
+    if (const ValueId id = value_id_of(row.first, row.second)) change.value = {id, state.values.at(id)};
+  }
   try {
     storage::remove_strays(whole_files_, "", "");
     storage::CheckpointDatabase checkpoint({first.file, vfs_.name(), &whole_files_},
