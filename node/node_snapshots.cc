@@ -10,6 +10,7 @@
 namespace holdfast::node {
 
 void Node::Impl::run_sender() {
+  sender_.set_store_damaged(ports_.checkpoint_store.is_damaged());
   const Index newest = checkpointer_.newest();
   std::vector<raft::FollowerStatus> followers = log_sender_.run(now(), driver_.followers(), newest);
   sender_.run(now(), repair_grants_.with_repair(now(), std::move(followers), newest), newest);

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -63,6 +64,10 @@ class SnapshotSender {
   bool needs_other_sender(Instant now) const {
     return is_damaged_ && !transfers_.empty() && now >= yield_from_;
   }
+  /// Ends the pause after a failed copy as soon as the damage is gone, for example after a compaction.
+  void set_store_damaged(bool is_damaged) {
+    if (std::exchange(was_store_damaged_, is_damaged) && !is_damaged) make_not_before_ = {};
+  }
   /// Pauses needs_other_sender(), so that two damaged members do not keep exchanging the leadership.
   void yielded(Instant now) { yield_from_ = now + options_.patience; }
   /// The log must not be compacted beyond this, or who is being served could not follow from there.
@@ -109,6 +114,7 @@ class SnapshotSender {
   bool making_ = false;
   bool make_failed_ = false;
   bool is_damaged_ = false;  // according to the last attempt to make a copy
+  bool was_store_damaged_ = false;
   Instant yield_from_;
   Instant make_not_before_;
   Index made_from_;  // the newest checkpoint when the copy was asked for: it stands there or higher

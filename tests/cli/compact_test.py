@@ -46,8 +46,8 @@ class Compact(SingleNode):
     def test_compacting_frees_what_the_history_takes(self):
         def used():
             return self.ok("status")["members"][0]["storage"]
-        for number in range(12):
-            self.ok("put", f"large/{number}", "x" * 100_000)
+        for _ in range(12):
+            self.ok("put", "large", "x" * 100_000)
         eventually(lambda: used()["history"] > 1_000_000, "the history is on the disk", limit=60)
         self.assertGreater(used()["state"], 0)
         self.ok("compact")
