@@ -135,9 +135,16 @@ class FastWriter(unittest.TestCase):
         with Limited(3, f"--data={250 * MIB}") as cluster:
             await_caught_up(cluster, "0")
             write(cluster, 150, 500_000, keys=100)
-            follower = "n2" if cluster.leader() == "n1" else "n1"
+            follower, successor = sorted(set(cluster.names) - {cluster.leader()})
             cluster.kill(follower)
-            write(cluster, 180, 500_000, keys=100)  # more than the leader keeps for a member that is down
+            goal = revision(cluster) + 120
+
+            def is_far_behind():
+                write(cluster, max(1, goal - revision(cluster)), 500_000, keys=100)
+                return revision(cluster) >= goal
+            eventually(is_far_behind, "the follower has missed 120 writes", 120)
+            # The old leader would serve the follower from its log on disk.
+            eventually(lambda: cluster.run("leader", "transfer", successor).status == 0, f"{successor} leads")
             cluster.start(follower)
             write(cluster, 150, 500_000, keys=100)
             await_caught_up(cluster, "1")
