@@ -100,6 +100,8 @@ class ConfigTable {
   const std::set<std::string, std::less<>>* held_by(LeaseId session) const;
   /// The estimated memory of the live keys.
   std::size_t key_memory_bytes() const { return key_bytes_; }
+  /// What that estimate leaves out: see uncounted_bytes().
+  std::size_t uncounted_memory_bytes() const { return uncounted_bytes_; }
   /// The estimated memory that compaction can free: the rows of deleted keys and the index of past changes.
   std::size_t history_memory_bytes() const { return history_bytes_; }
 
@@ -191,6 +193,7 @@ class ConfigTable {
   StaleRowTracker stale_rows_;
   std::size_t redone_ = 0;  // changes, when it was loaded
   std::size_t key_bytes_ = 0;
+  std::size_t uncounted_bytes_ = 0;
   std::size_t history_bytes_ = 0;
   ValueId last_value_id_ = 0;
   std::size_t unmigrated_ = 0;  // live keys

@@ -22,7 +22,7 @@ std::size_t memory_bytes(std::size_t key_bytes, std::size_t value_bytes, bool ha
 std::size_t memory_bytes(const KeyValue& key) {
   const std::size_t key_bytes = key.key().size();
   if (!key.is_put()) return kDeletedKeyBytes + 2 * key_bytes;
-  return memory_bytes(key_bytes, key.text_bytes() - key_bytes, bool(key.lease()));
+  return memory_bytes(key_bytes, key.text_bytes() - key_bytes, bool(key.lease())) - uncounted_bytes(key);
 }
 
 std::size_t memory_bytes(const KeyHistory& history) {

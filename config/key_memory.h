@@ -7,7 +7,15 @@
 /// Estimates of the memory that keys use, in bytes. See state/memory_use.h.
 namespace holdfast::config {
 
-/// A live key, without its history.
+/// The part of a large value's memory that the estimate of its key leaves out. An estimate includes half of a
+/// second copy, but neither a delete nor the installation of a snapshot needs a second copy of such a value.
+constexpr std::size_t uncounted_bytes(std::size_t large_value_bytes) {
+  return large_value_bytes * 11 / 24;  // nine eighths less two thirds
+}
+inline std::size_t uncounted_bytes(const KeyValue& key) {
+  return key.value_id() != 0 ? uncounted_bytes(key.value().size()) : 0;
+}
+/// A live key, without its history, and including uncounted_bytes().
 std::size_t memory_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease);
 /// A live key, or the row that a deleted key keeps until its history is compacted.
 std::size_t memory_bytes(const KeyValue& key);

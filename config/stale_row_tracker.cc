@@ -24,7 +24,7 @@ void StaleRowTracker::begin(Revision now) {
 void StaleRowTracker::begin_few(std::vector<std::string> keys, Revision now) {
   begin(now);
   keys_ = std::move(keys);
-  erased_.clear();  // each is among the keys
+  erased_ = std::vector<std::string>();  // each is among the keys
 }
 
 void StaleRowTracker::begin_all(Revision now) {
@@ -69,6 +69,7 @@ void StaleRowTracker::end() {
   walking_ = false;
   through_ = began_at_;
   lag_at_begin_ = {};
+  keys_ = std::vector<std::string>();
   next_.reset();
 }
 

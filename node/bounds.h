@@ -16,6 +16,8 @@ struct Bounds {
   /// Queued for one watcher that follows, before it reads history instead.
   std::size_t watch_queue_bytes = limits::kMaxWatchQueueBytes;
   MemoryLimit memory;
+  /// For the old and the new state together. A larger snapshot is installed with Options::reload.
+  std::uint64_t installation_bytes = UINT64_MAX;
   /// The log in memory plus the key history that no checkpoint contains yet. Above this, the leader delays
   /// writes until a checkpoint has freed memory.
   std::size_t checkpoint_backlog_bytes = SIZE_MAX;

@@ -11,6 +11,7 @@ namespace holdfast::node {
 
 Driver::Driver(const raft::Options& options, raft::Restored restored, Ports ports, DriverListener& listener)
     : self_(options.self),
+      lacks_state_(options.lacks_state),
       ports_(ports),
       listener_(listener),
       core_(options, std::move(restored), ports.loop.now()) {}
@@ -118,7 +119,9 @@ void Driver::post_slice(void (Loop::*later)(Callback<void()>)) {
   }));
 }
 
-bool Driver::may_apply_next() const { return !held_ && !held_for_repair_ && !committed_.empty(); }
+bool Driver::may_apply_next() const {
+  return !held_ && !held_for_repair_ && !lacks_state_ && !committed_.empty();
+}
 
 raft::Output Driver::step(raft::Input input) { return core_.step(ports_.loop.now(), std::move(input)); }
 
@@ -196,7 +199,7 @@ std::vector<std::string> Driver::names_of(const std::vector<MemberId>& members) 
 raft::Membership Driver::everybody(Index applied) const {
   raft::Membership all = core_.membership();
   if (core_.membership_index() <= applied) return all;
-  const auto before = core_.membership_at(applied);
+  const auto before = core_.membership_at(lacks_state_ ? status().commit : applied);
   for (const MemberId id : raft::all_members(*before)) {
     if (!raft::is_member(all, id)) all.learners.push_back(*raft::find_member(*before, id));
   }

@@ -143,6 +143,7 @@ class Driver {
 
   // Constant after construction.
   const MemberId self_;
+  const bool lacks_state_;
   Ports ports_;
   DriverListener& listener_;
 

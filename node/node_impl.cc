@@ -145,9 +145,14 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
 void Node::Impl::start() {
   started_ = true;
   contact_.start(now());
-  reporter_.report_feature_level(machine_->feature_level(), announced_level_);
-  checkpointer_.start();
-  past_reads_.index().start();
+  if (options_.raft.lacks_state) {
+    checkpointer_.suspend([] {});
+    repair_.run(now());
+  } else {
+    reporter_.report_feature_level(machine_->feature_level(), announced_level_);
+    checkpointer_.start();
+    past_reads_.index().start();
+  }
   ports_.transport.set_members(driver_.everybody(machine_->applied()), driver_.membership_index());
   settle();
 }
@@ -174,11 +179,16 @@ void Node::Impl::on_alarm() {
   leader_waiters_.expire(now());
   watches_.run();
   membership_calls_.expire(now());
+  checkpointer_.release_if_stuck();
   if (!shutdown_.has_begun()) checkpointer_.run_if_due();
   if (retries_flush()) post_flush();
   check_memory();
   if (std::min(sender_.due(), log_sender_.due()) <= now()) run_sender();
-  if (!shutdown_.has_begun()) repair_.run(now());
+  if (!shutdown_.has_begun() && !halted_) {
+    repair_.run(now());
+    if (repair_.is_hopeless(now()))
+      halt(options_.unrepairable, {Errc::kCorrupt, "no other member has replaced the damaged checkpoint"});
+  }
   disk_.run(now());
   reporter_.report_waiting();
   if (shutdown_.due() <= now()) shutdown_.finish();
@@ -195,7 +205,8 @@ void Node::Impl::receive(raft::Message message) {
     contact_.heard(now());
     if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
-      const bool awaits_checkpoint = repair_.is_running() || is_saving(checkpointer_, machine_->applied());
+      const bool awaits_checkpoint =
+          repair_.is_running() || options_.raft.lacks_state || is_saving(checkpointer_, machine_->applied());
       if (!append->entries.empty() && awaits_checkpoint && is_log_full(driver_, options_.bounds)) return;
     }
   }
@@ -226,6 +237,7 @@ void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, ra
   duties_.member_reached(member, std::move(client_endpoint), feature_level);
   driver_.peer_connected(member, std::move(info));
   sender_.connected(now(), member);
+  repair_.member_connected(member, feature_level);
   wall_clock_.peer_connected(member, feature_level, now());
   notify_leader_waiters();
   settle();
@@ -696,12 +708,13 @@ void Node::Impl::settle() {
   past_reads_.index().run();
   if (shutdown_.is_drained()) shutdown_.finish();
   Instant due = driver_.deadline();
-  for (Instant other : {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(),
-                        watches_.due(), membership_calls_.due(), log_sender_.due(), sender_.due(),
-                        disk_.due(), shutdown_.due(), founding_wait_.due(), next_probe(), wall_clock_.due(),
-                        shutdown_.has_begun() ? kNever : std::min(checkpointer_.due(), repair_.due()),
-                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
-                        retries_flush() ? now() + kRetryPause : kNever}) {
+  for (Instant other :
+       {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
+        membership_calls_.due(), log_sender_.due(), sender_.due(), disk_.due(), shutdown_.due(),
+        founding_wait_.due(), next_probe(), wall_clock_.due(),
+        shutdown_.has_begun() || halted_ ? kNever : std::min(checkpointer_.due(), repair_.due()),
+        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
+        retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);
   }
   // An alarm that is too early stays, because on_alarm() sets the next alarm.

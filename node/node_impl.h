@@ -104,6 +104,7 @@ class Node::Impl final : public DriverListener {
   void snapshot_received(const raft::Snapshot& snapshot);
   void install(const raft::Snapshot& snapshot);
   void replace_machine(const raft::Snapshot& snapshot, state::Machine& fresh);
+  void reload(const raft::Snapshot& snapshot);
   void give_up_install(bool has_failed);
 
   // Faults after which nothing more is applied.
@@ -165,7 +166,8 @@ class Node::Impl final : public DriverListener {
   LogSender log_sender_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
-  CheckpointRepair repair_{{options_.raft.election_timeout, options_.snapshot_patience},
+  CheckpointRepair repair_{{options_.raft.self, options_.raft.election_timeout, options_.snapshot_patience,
+                            options_.raft.lacks_state, options_.repair_not_before},
                            *machine_,
                            driver_,
                            ports_.checkpoint_store,

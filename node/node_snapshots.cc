@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "node/node_impl.h"
 #include "raft/well_formed.h"
+#include "state/memory_use.h"
 
 /// How a node sends snapshots and old entries to lagging members, and how it installs a snapshot.
 namespace holdfast::node {
@@ -44,6 +45,7 @@ bool Node::Impl::receive_for_repair(raft::Message& message) {
 }
 
 void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
+  if (machine_->feature_level() < state::level::kRepair) return;  // a member without a state cannot know that
   const bool is_damaged = ports_.checkpoint_store.is_damaged();
   if (const auto reply = repair_grants_.receive(now(), member, request, is_damaged))
     driver_.send(member, *reply);
@@ -59,7 +61,7 @@ void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
 }
 
 void Node::Impl::piece_received(MemberId from, raft::InstallSnapshot piece) {
-  if (shutdown_.has_begun() || disk_.space().left != raft::DiskSpace::kEnough) return;
+  if (shutdown_.has_begun() || halted_ || disk_.space().left != raft::DiskSpace::kEnough) return;
   repair_.piece_received(now());
   receiver_.receive(from, std::move(piece));
 }
@@ -75,17 +77,32 @@ void Node::Impl::install(const raft::Snapshot& snapshot) {
   if (shutdown_.has_begun() || machine_->applied() >= snapshot.index ||
       !(repair_.takes(snapshot) || driver_.begin_install(snapshot)))
     return give_up_install(false);
-  receiver_.install(options_.feature_level,
-                    [this, snapshot](const Result<void>& installed, state::Machine& fresh) {
-                      if (installed) {
-                        replace_machine(snapshot, fresh);
-                      } else {
+  const std::uint64_t limit = options_.raft.lacks_state ? 0 : options_.bounds.installation_bytes;
+  const std::uint64_t spare = limit - std::min(limit, state::full_memory_bytes(machine_->tables()));
+  receiver_.install(options_.feature_level, spare,
+                    [this, snapshot](const Result<void>& installed, state::Machine* fresh) {
+                      if (!installed) {
                         driver_.abandon_install();
                         give_up_install(true);
                         if (installed.error().code == Errc::kNotEnabled) outdated(installed.error());
+                      } else if (fresh == nullptr || options_.raft.lacks_state) {
+                        return reload(snapshot);
+                      } else {
+                        replace_machine(snapshot, *fresh);
                       }
                       settle();
                     });
+}
+
+/// Applying and checkpoints stay suspended, because the machine is older than the stored checkpoint.
+void Node::Impl::reload(const raft::Snapshot& snapshot) {
+  ports_.logging.write(
+      LogLevel::kInfo, "snapshot_installed",
+      {{"index", snapshot.index}, {"term", snapshot.term}, {"before", machine_->revision()}});
+  repair_.installed(now(), snapshot.index);
+  halted_ = true;
+  INVARIANT(options_.reload, "a member that limits the memory of an installation can reload its state");
+  options_.reload(repair_.not_before());
 }
 
 void Node::Impl::replace_machine(const raft::Snapshot& snapshot, state::Machine& fresh) {
@@ -112,7 +129,7 @@ void Node::Impl::replace_machine(const raft::Snapshot& snapshot, state::Machine&
   grants_.fail_all(directory_.not_leader());
   driver_.installed(snapshot);
   ports_.transport.set_members(driver_.everybody(snapshot.index), driver_.membership_index());
-  repair_.installed(now());
+  repair_.installed(now(), snapshot.index);
   driver_.hold_applying(false);
   serve_reads();
   notify_leader_waiters();

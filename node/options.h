@@ -35,6 +35,13 @@ struct Options {
   /// Told once if this member's data is a copy from when it was the only voter, and has been written to alone
   /// since. Its process is to end at once.
   std::function<void(const Error&)> diverged;
+  /// Called once if this member has no usable checkpoint, and cannot get one from the leader. Its process
+  /// must exit.
+  std::function<void(const Error&)> unrepairable;
+  /// Called once if a snapshot is installed on disk, but not in memory. The owner must destroy the node and
+  /// start a new node from the disk, with the given repair_not_before.
+  std::function<void(Instant repair_not_before)> reload;
+  Instant repair_not_before;
   Duration checkpoint_interval = std::chrono::seconds(5);
   std::size_t checkpoint_after_bytes = 8 << 20;  ///< of log since the last checkpoint: then it is due at once
   /// Of the configuration, what one checkpoint brings up at most: until it is durable it is all in memory,

@@ -30,6 +30,9 @@ struct Options {
   /// A member that is the only voter waits for so long after its start before it stands: its cluster may have
   /// grown without this data. Zero: nobody else could have been there.
   Duration listen_first{0};
+  /// The member could not load its checkpoint. It votes and stores entries, but cannot apply them, so it
+  /// never campaigns.
+  bool lacks_state = false;
   std::size_t max_append_bytes = 1 << 20;     ///< of entries in a message; one entry may exceed it
   std::size_t max_appends_in_flight = 64;     ///< AppendEntries with entries, per follower
   std::size_t max_bytes_in_flight = 8 << 20;  ///< of entries, per follower; the last message may exceed it

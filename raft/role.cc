@@ -58,7 +58,7 @@ bool is_needed(const Replica& replica) {
 bool may_campaign(const Replica& replica) {
   // A leader appends, and while a checkpoint is being installed nothing may be appended.
   return is_needed(replica) && may_stand(replica) && !replica.installing && !disk_is_stalled(replica) &&
-         !is_storing_vote(replica);
+         !is_storing_vote(replica) && !replica.options.lacks_state;
 }
 
 void become_follower(Replica& replica, Term term, MemberId leader) {

@@ -9,6 +9,7 @@
 #include "net/listener.h"
 #include "node/node.h"
 #include "rpc/overload.h"
+#include "server/memory_release.h"
 
 namespace holdfast::server {
 
@@ -16,8 +17,9 @@ namespace holdfast::server {
 class LoadMonitor {
  public:
   /// The arguments must outlive this object.
-  LoadMonitor(net::EventLoop& loop, net::ConnectionCount& clients, rpc::Overload& overload, node::Node& node)
-      : loop_(loop), clients_(clients), overload_(overload), node_(node) {}
+  LoadMonitor(net::EventLoop& loop, net::ConnectionCount& clients, rpc::Overload& overload, node::Node& node,
+              MemoryRelease& memory)
+      : loop_(loop), clients_(clients), overload_(overload), node_(node), memory_(memory) {}
 
   void start() { sample(); }
 
@@ -28,6 +30,7 @@ class LoadMonitor {
   net::ConnectionCount& clients_;
   rpc::Overload& overload_;
   node::Node& node_;
+  MemoryRelease& memory_;      // shares the samples, so that an idle member wakes no more often
   std::uint64_t dropped_ = 0;  // as of the last sample
   net::Alarm alarm_{loop_};
   kj::Promise<void> sampling_ = nullptr;

@@ -107,8 +107,8 @@ int serve(const Parsed& parsed, Logging& logging) {
   };
   std::unique_ptr<Server> server;
   bool restarts = true;
-  for (std::optional<node::MemberReport> departed; restarts;) {
-    auto opened = Server::open(options, *encryption, loop, logging, manager, ended, departed);
+  for (Restart restart; restarts;) {
+    auto opened = Server::open(options, *encryption, loop, logging, manager, ended, restart);
     if (!opened) return not_started(opened.error());
     server = *std::move(opened);
     running = server.get();
@@ -120,7 +120,7 @@ int serve(const Parsed& parsed, Logging& logging) {
       loop.run();
     }
     restarts = server->restarts();
-    departed = server->departure();
+    restart = server->restart();
     // Whatever was too slow to finish in time would be waited for here: a disk that hangs, for ever.
     if (server->was_cut_short()) break;
     running = nullptr;

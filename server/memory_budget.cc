@@ -122,6 +122,7 @@ void apply_memory_budget(const MemoryBudget& budget, node::Options& options) {
   if (budget.usable_bytes == 0) return;
   const std::size_t backlog = backlog_bytes(budget.usable_bytes);
   options.bounds.memory = budget.limit;
+  options.bounds.installation_bytes = 2 * budget.limit.quota_bytes;
   options.bounds.checkpoint_backlog_bytes = backlog;
   options.bounds.proposal_bytes =
       std::min(options.bounds.proposal_bytes, std::max(backlog / 2, limits::kMaxEntryBytes));

@@ -16,7 +16,6 @@
 #include "server/options/automatic_options.h"
 #include "server/probes/probe_runner.h"
 #include "server/scheduled_backups.h"
-#include "server/start/copy_mark.h"
 #include "server/start/identity.h"
 #include "server/start/open_ports.h"
 #include "server/start/startup.h"
@@ -28,13 +27,6 @@ namespace holdfast::server {
 
 namespace {
 
-// A stop that takes longer is cut short: everything that was acknowledged is durable.
-constexpr int kStopSeconds = 4;
-// Connections are closed once nobody has asked anything for so long: a call that is on its way then would not
-// be answered, and its caller could not know whether it had been carried out.
-constexpr auto kQuiet = 20 * kj::MILLISECONDS;
-// Somebody always asks something; who was refused for so long does not mean to go.
-constexpr auto kMaxReleaseTime = 500 * kj::MILLISECONDS;
 constexpr milliseconds kWaitForLeader{60'000};
 // Between two signs of life on a connection to another member: as often as elections could be called for, but
 // not so often that a busy machine is taken for a dead one.
@@ -49,7 +41,6 @@ constexpr milliseconds kCommitNewsDelay{5};
 // cluster has grown since, they dial it about once a second.
 constexpr milliseconds kListenFirst{2000};
 
-constexpr milliseconds kTakenInWithin{2000};
 // How long event=ready waits for the first catch-up, so that a healthy member passes /readyz by then.
 constexpr milliseconds kFirstCatchUp{2000};
 constexpr milliseconds kCatchUpPoll{5};
@@ -62,27 +53,6 @@ constexpr milliseconds kJoinReportInterval{10'000};
 
 // Probes and scrapers: at the address of their own, at a time.
 constexpr std::size_t kPageReaders = 64;
-
-constexpr const char* kDisplaced =
-    "the cluster has a different data directory on record for this member, and this directory is new: the "
-    "disk was wiped or replaced, or --data-dir is wrong. Start the member with its original directory. If "
-    "that is lost, run holdfast member remove and holdfast member add, then start the member with --join and "
-    "--rejoin";
-
-constexpr const char* kReplaceAutomaticMember =
-    "Keep a copy of the data directory. If the other members have a quorum, start this member with an empty "
-    "data directory, and it receives the state from them. Otherwise restore a backup or force a new cluster";
-
-/// Storage errors advise --join, which cannot be combined with the other ways to find a cluster.
-std::string with_usable_advice(std::string message, const Options& options) {
-  const std::string_view advice = storage::kReplaceMember;
-  const std::size_t at = message.find(advice);
-  if (at == std::string::npos) return message;
-  if (!options.automatic.address.empty()) return message.replace(at, advice.size(), kReplaceAutomaticMember);
-  if (options.cluster.empty() && !options.discovery.is_enabled()) return message;
-  const std::string conflict = options.cluster.empty() ? "the discovery options" : "--cluster";
-  return message.insert(at + advice.size(), ". Remove " + conflict + " when you add --join");
-}
 
 tl::unexpected<Error> blame(const std::string& option, const Error& error) {
   return fail(error.code, option + ": " + error.message);
@@ -97,18 +67,17 @@ std::uint64_t random_seed() {
 
 Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortEncryption& encryption,
                                              net::EventLoop& loop, Logging& logging, ServiceManager& manager,
-                                             Callback<void(int status)> ended,
-                                             const std::optional<node::MemberReport>& departed) {
+                                             Callback<void(int status)> ended, const Restart& restart) {
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
   storage::limit_page_caches(page_cache_bytes(server->memory_));
   DiskPorts ports{server->poster(), server->fatal_handler(),
                   [&loop] { return std::make_unique<LogRunner>(loop); }};
-  auto disk = start_up(options, departed, encryption, loop, std::move(ports), manager, logging);
-  if (!disk) return fail(disk.error().code, with_usable_advice(disk.error().message, options));
+  auto disk = start_up(options, restart, encryption, loop, std::move(ports), manager, logging);
+  if (!disk) return fail(disk.error().code, server->with_usable_advice(disk.error().message));
   server->disk_ = *std::move(disk);
   if (auto taken = server->take_ports(); !taken) return fail(taken.error());
-  if (auto made = server->make_node(); !made)
-    return fail(made.error().code, with_usable_advice(made.error().message, options));
+  if (auto made = server->make_node(restart); !made)
+    return fail(made.error().code, server->with_usable_advice(made.error().message));
   return server;
 }
 
@@ -192,10 +161,13 @@ std::string Server::peer_address() const {
                               transport_ ? transport_->endpoint() : options_.peer_listen);
 }
 
-Result<void> Server::make_node() {
-  auto initial =
-      begin(disk_, {transport_->endpoint().to_string(), peer_address()}, poster(), fatal_handler());
+Result<void> Server::make_node(const Restart& restart) {
+  // A member that holds its feature level needs its state to know that level.
+  const bool may_repair = !options_.hold_feature_level && !restart.is_reload;
+  auto initial = begin(disk_, {transport_->endpoint().to_string(), peer_address()}, poster(), fatal_handler(),
+                       may_repair);
   if (!initial) return fail(initial.error());
+  damage_ = std::move(initial->damage);
   if (disk_.backup) tell_restored(*disk_.backup);
   if (initial->restored.hard_state.in_doubt) {
     logging_.write(LogLevel::kWarn, "last_write_discarded",
@@ -219,14 +191,17 @@ Result<void> Server::make_node() {
   node_options.raft.heartbeat_interval = options_.heartbeat_interval;
   node_options.raft.commit_news_delay = kCommitNewsDelay;
   node_options.raft.seed = random_seed();
+  node_options.raft.lacks_state = damage_.has_value();
   node_options.cluster = disk_.identity.cluster;
   node_options.name = disk_.identity.name;
   node_options.client_endpoint = client_endpoint_;
   node_options.has_moved = has_moved(options_, disk_.identity, disk_.log->last_addresses());
   node_options.hold_feature_level = options_.hold_feature_level;
-  auto users = initial_users(options_, disk_, *initial->machine);
-  if (!users) return fail(users.error());
-  node_options.initial_users = *std::move(users);
+  if (!damage_) {
+    auto users = initial_users(options_, disk_, *initial->machine);
+    if (!users) return fail(users.error());
+    node_options.initial_users = *std::move(users);
+  }
   node_options.history = options_.history;
   node_options.checkpoint_interval = options_.checkpoint_interval;
   apply_memory_budget(memory_, node_options);
@@ -238,6 +213,9 @@ Result<void> Server::make_node() {
   node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.state_differs = [this](const Error& error) { give_up_state(error); };
+  node_options.unrepairable = [this](const Error& error) { exit_unrepaired(error); };
+  node_options.reload = [this](Instant repair_not_before) { reload(repair_not_before); };
+  node_options.repair_not_before = restart.repair_not_before;
   node_ = std::make_unique<node::Node>(
       std::move(node_options),
       node::Ports{node_loop_, *disk_.log, *disk_.checkpoint, *disk_.snapshots, *transport_, logging_},
@@ -305,7 +283,9 @@ void Server::start_probes() {
 void Server::start_load_monitor() {
   rpc::Overload& overload = api_server_->protocols().overload;
   overload.set_connections([this] { return to_clients_.count->value(); }, to_clients_.max_connections);
-  load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_);
+  memory_release_ = std::make_unique<MemoryRelease>(*node_, *disk_.checkpoint);
+  load_monitor_ =
+      std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_, *memory_release_);
   connections_.protect_reserve([&overload] { return !overload.allows_idle_connections(); });
   load_monitor_->start();
 }
@@ -321,40 +301,6 @@ void Server::tell_restored(const Backup& backup) {
 
 storage::Poster Server::poster() {
   return [&loop = loop_](Callback<void()> task) { loop.post(std::move(task)); };
-}
-
-storage::FatalHandler Server::fatal_handler() {
-  return [&logging = logging_, &options = options_](const std::string& message) {
-    logging.write(LogLevel::kError, "storage_failed", {{"error", with_usable_advice(message, options)}});
-    // At once, whatever else is under way: nothing further may be promised.
-    logging.exit(kDiskFailed);
-  };
-}
-
-void Server::give_up_state(const Error& error) {
-  const std::string replace_by_hand =
-      "To replace the member, run \"holdfast member remove " + name() + "\" and \"holdfast member add " +
-      name() + " " + peer_address() +
-      "\", then start it with --join ENDPOINT --rejoin, where ENDPOINT is the client "
-      "address of another member";
-  const std::string reason = error.message + "; its data directory \"" + disk_.directory->path().string() +
-                             "\" is no longer used. " +
-                             (options_.automatic.address.empty() ? replace_by_hand : kReplaceAutomaticMember);
-  // Without the mark the next start serves that state until the next comparison.
-  const auto marked = disk_.directory->mark_unusable(reason);
-  logging_.write(LogLevel::kError, "state_given_up",
-                 {{"error", reason}, {"marked", marked ? "true" : marked.error().message}});
-  logging_.exit(kWrongState);
-}
-
-void Server::exit_as_copy(const std::string& peer) {
-  const auto marked = mark_as_copy(*disk_.directory, disk_.identity);
-  logging_.write(LogLevel::kError, "proven_copy",
-                 {{"name", name()},
-                  {"peer", peer},
-                  {"explanation", copy_explanation(*disk_.directory, disk_.identity)},
-                  {"marked", marked ? "true" : marked.error().message}});
-  logging_.exit(kCannotRun);
 }
 
 void Server::start() {
@@ -388,6 +334,15 @@ void Server::start() {
   membership_ = std::make_unique<MembershipRunner>(options_, std::move(self), loop_, *node_, *transport_,
                                                    logging_, [this] { depart(); });
   transport_->start(peer_events(), info_, node_->announced_level());
+  if (!damage_) return serve_clients();
+  close_client_ports();  // an empty state has no users, and would return wrong results
+  const std::string_view error = damage_->message;
+  logging_.write(LogLevel::kError, "repair_awaited",
+                 {{"error", error.substr(0, error.find(storage::kReplaceMember))},
+                  {"explanation", "this member serves no clients until the leader has sent a snapshot"}});
+}
+
+void Server::serve_clients() {
   tell_when_ready();
   if (!options_.join.empty()) log_missing_voters(kFirstJoinReport);
   promotion_ = std::make_unique<Promotion>(api_server_->context());
@@ -402,6 +357,12 @@ void Server::start() {
   }
   if (dns_) dns_->start(api_server_->context(), random_seed());
   api_server_->context().gate.warn_list().scan();
+}
+
+void Server::close_client_ports() {
+  listeners_.clear();
+  page_listeners_.clear();
+  dns_.reset();
 }
 
 peer::Events Server::peer_events() {
@@ -431,27 +392,6 @@ peer::Events Server::peer_events() {
     membership_->manager().receive_inquiry(inquiry, std::move(respond));
   };
   return events;
-}
-
-/// A member that lags may speak of a disk that was replaced: then the leader takes this one in within
-/// moments. Until then this member waits, for it founds nothing without the one that said so; one that is
-/// alone would not wait.
-void Server::displaced(const std::string& peer, const std::string& data_id) {
-  if (stopping_ || std::exchange(displaced_, true)) return;
-  if (node_->membership().voters.size() == 1) return end_displaced(peer, data_id);
-  tasks_.add(loop_.timer().afterDelay(net::to_kj(kTakenInWithin)).then([this, peer, data_id] {
-    displaced_ = false;
-    if (!stopping_ && node_->status().unwritten) end_displaced(peer, data_id);
-  }));
-}
-
-void Server::end_displaced(const std::string& peer, const std::string& data_id) {
-  stopping_ = true;
-  logging_.write(
-      LogLevel::kError, "other_data_on_record",
-      {{"name", name()}, {"peer", peer}, {"recorded_data_id", data_id}, {"explanation", kDisplaced}});
-  if (refusals_.by_majority(node_->membership())) tell_refused(kDisplaced);
-  end(kCannotRun);
 }
 
 void Server::accept(net::Socket socket) {
@@ -509,89 +449,6 @@ void Server::log_missing_voters(milliseconds delay) {
     }
     log_missing_voters(kJoinReportInterval);
   }));
-}
-
-void Server::peer_refused(MemberId member, const std::string& reason) {
-  if (stopping_) return;
-  refusals_.add(member);
-  // A founder with a duplicate name may have too few peers for a majority, and has no data to lose.
-  const auto is_unwanted = [this, member, is_copy = reason.starts_with("second_copy")] {
-    return refusals_.by_majority(node_->membership()) ||
-           (is_copy && node_->status().unwritten && !connected_.contains(member));
-  };
-  if (!is_unwanted() || std::exchange(refused_, true)) return;
-  // They may lag, or have been removed themselves: then the leader takes this member in within moments.
-  tasks_.add(loop_.timer().afterDelay(net::to_kj(kTakenInWithin)).then([this, reason, is_unwanted] {
-    refused_ = false;
-    if (stopping_ || !is_unwanted()) return;
-    stopping_ = true;
-    tell_refused(reason);
-    end(kCannotRun);
-  }));
-}
-
-void Server::tell_refused(const std::string& reason) {
-  logging_.write(LogLevel::kError, "refused_by_majority", {{"name", name()}, {"reason", reason}});
-}
-
-void Server::depart() {
-  departure_ = membership_->manager().report();
-  logging_.write(
-      LogLevel::kWarn, "member_left",
-      {{"name", name()}, {"explanation", "this member is not in the cluster, and waits to be admitted"}});
-  shut_down();
-}
-
-std::optional<node::MemberReport> Server::departure() const {
-  // An unwritten member that was written to while it stopped is part of a cluster after all.
-  const bool is_valid = departure_ && departure_->data == membership_->manager().report().data;
-  return is_valid ? departure_ : std::nullopt;
-}
-
-void Server::stop() {
-  departure_.reset();
-  shut_down();
-}
-
-void Server::shut_down() {
-  if (stopping_) return;
-  stopping_ = true;
-  logging_.write(LogLevel::kInfo, "stopping", {{"name", name()}});
-  listeners_.clear();
-  page_listeners_.clear();
-  dns_.reset();
-  probes_.reset();
-  node_->stop([this] { finish(); });
-  backups_->stop();
-  if (scheduled_backups_) scheduled_backups_->stop();
-  api_server_->stop();
-  connections_.stop();
-  page_readers_.stop();
-  tasks_.add(loop_.timer().afterDelay(kStopSeconds * kj::SECONDS).then([this] {
-    if (finishing_) return;
-    cut_short_ = true;
-    logging_.write(LogLevel::kWarn, "stop_cut_short", {{"name", name()}});
-    finish();
-  }));
-}
-
-void Server::finish() {
-  if (std::exchange(finishing_, true)) return;
-  close_when_quiet(loop_.timer().now() + kMaxReleaseTime);
-}
-
-void Server::close_when_quiet(kj::TimePoint at_the_latest) {
-  tasks_.add(loop_.timer().afterDelay(kQuiet).then([this, at_the_latest] {
-    if (connections_.are_quiet() || loop_.timer().now() >= at_the_latest) return end(kStopped);
-    close_when_quiet(at_the_latest);
-  }));
-}
-
-void Server::end(int status) {
-  if (!ended_) return;
-  logging_.write(LogLevel::kInfo, "stopped", {{"name", name()}});
-  auto ended = std::exchange(ended_, {});
-  ended(status);
 }
 
 void Server::taskFailed(kj::Exception&& exception) {

@@ -28,6 +28,7 @@
 #include "server/loop.h"
 #include "server/membership_runner.h"
 #include "server/memory_budget.h"
+#include "server/memory_release.h"
 #include "server/options/options.h"
 #include "server/options/refusals.h"
 #include "server/protocols.h"
@@ -61,12 +62,11 @@ class Server final : private kj::TaskSet::ErrorHandler {
  public:
   /// Takes the data directory and all ports, and reads the state. `ended` runs once, on the loop; the owner
   /// then destroys the server, outside of it.
-  /// `departed`: departure() of the previous server of this process.
+  /// `restart`: restart() of the previous server of this process.
   /// Errors: what keeps it from running, for one line on stderr.
   static Result<std::unique_ptr<Server>> open(const Options& options, const PortEncryption& encryption,
                                               net::EventLoop& loop, Logging& logging, ServiceManager& manager,
-                                              Callback<void(int status)> ended,
-                                              const std::optional<node::MemberReport>& departed = {});
+                                              Callback<void(int status)> ended, const Restart& restart = {});
   /// Requires: not inside a handler or promise of the loop.
   ~Server() noexcept(false);
 
@@ -79,10 +79,10 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void stop();
   /// Stopping took too long, and something is still under way: the process ends without waiting for it.
   bool was_cut_short() const { return cut_short_; }
-  /// With automatic membership, a member that has to leave its cluster stops, and the owner opens a new
-  /// server.
-  bool restarts() const { return departure_.has_value(); }
-  std::optional<node::MemberReport> departure() const;
+  /// The owner opens a new server, because the member must reload its state, or has left its cluster under
+  /// automatic membership.
+  bool restarts() const { return restart_.is_reload || restart_.departed.has_value(); }
+  Restart restart() const;
 
   const std::string& name() const { return disk_.identity.name; }
   const std::string& client_endpoint() const { return client_endpoint_; }
@@ -96,13 +96,17 @@ class Server final : private kj::TaskSet::ErrorHandler {
   Result<void> take_client_ports();
   /// Where other members reach this one.
   std::string peer_address() const;
-  Result<void> make_node();
+  Result<void> make_node(const Restart& restart);
   void make_api_server();
+  void serve_clients();
+  void close_client_ports();
   void start_probes();
   void start_load_monitor();
   void tell_restored(const Backup& backup);
   storage::Poster poster();
   storage::FatalHandler fatal_handler();
+  /// Thread: any.
+  std::string with_usable_advice(std::string message) const;
   peer::Events peer_events();
   void accept(net::Socket socket);
   void accept_page_reader(net::Socket socket);
@@ -114,6 +118,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
   [[noreturn]] void give_up_state(const Error& error);
   /// Marks the data directory and exits immediately, so that the copy promises nothing more.
   [[noreturn]] void exit_as_copy(const std::string& peer);
+  [[noreturn]] void exit_unrepaired(const Error& error);
+  void reload(Instant repair_not_before);
   void peer_refused(MemberId member, const std::string& reason);
   void tell_refused(const std::string& reason);
   void displaced(const std::string& peer, const std::string& data_id);
@@ -141,7 +147,8 @@ class Server final : private kj::TaskSet::ErrorHandler {
   bool refused_ = false;    // by a majority, as far as this member knows who votes; see peer_refused()
   bool finishing_ = false;
   bool cut_short_ = false;
-  std::optional<node::MemberReport> departure_;
+  Restart restart_;              // for the next server
+  std::optional<Error> damage_;  // InitialState::damage
   std::string client_endpoint_;
   std::size_t max_probes_ = 0;
   net::Listener::Options to_clients_;
@@ -156,6 +163,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   Argon2Secrets secrets_{loop_};
   PeerCheck peer_check_{options_, encryption_, logging_};
   std::unique_ptr<rpc::ApiServer> api_server_;
+  std::unique_ptr<MemoryRelease> memory_release_;
   std::unique_ptr<LoadMonitor> load_monitor_;
   std::unique_ptr<Promotion> promotion_;
   std::unique_ptr<MembershipRunner> membership_;

@@ -145,7 +145,9 @@ std::vector<Event> Machine::Impl::publish() {
   }
   for (registry::Change& change : registry_changes) events.emplace_back(std::move(change));
   for (lock::Change& change : lock_changes) events.emplace_back(std::move(change));
+  constexpr std::size_t kMaxKeptChanges = 4096;  // one delete can make a million
   config_changes.clear();
+  if (config_changes.capacity() > kMaxKeptChanges) config_changes.shrink_to_fit();
   registry_changes.clear();
   for (catalog::Change& change : catalog_changes) events.emplace_back(std::move(change));
   lock_changes.clear();

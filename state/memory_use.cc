@@ -13,4 +13,8 @@ MemoryUse memory_use(const Tables& tables) {
           .auth = tables.auth.memory_bytes()};
 }
 
+std::uint64_t full_memory_bytes(const Tables& tables) {
+  return memory_use(tables).total() + tables.config.uncounted_memory_bytes();
+}
+
 }  // namespace holdfast::state

@@ -29,5 +29,7 @@ struct MemoryUse {
 };
 
 MemoryUse memory_use(const Tables& tables);
+/// The total, with the large values counted in full.
+std::uint64_t full_memory_bytes(const Tables& tables);
 
 }  // namespace holdfast::state

@@ -1,5 +1,7 @@
 #include "node/checkpoint/checkpoint_repair.h"
 
+#include <algorithm>
+
 #include "base/seeded_bug.h"
 
 namespace holdfast::node {
@@ -14,14 +16,36 @@ constexpr int kSilenceOfMember = 6;
 
 }  // namespace
 
+bool CheckpointRepair::is_allowed() const {
+  return failures_ < kMaxFailures &&
+         (options_.lacks_state || machine_.feature_level() >= state::level::kRepair);
+}
+
+bool CheckpointRepair::is_hopeless(Instant now) const {
+  if (waiting_since_ == kNever || is_running()) return false;
+  const bool has_source = std::ranges::any_of(
+      driver_.membership().voters, [this](const raft::Member& voter) { return voter.id != options_.self; });
+  return !has_source || !is_allowed() || not_before_ > now + options_.patience ||
+         now >= std::max(waiting_since_, not_before_) + options_.patience;
+}
+
+void CheckpointRepair::member_connected(MemberId member, std::uint16_t feature_level) {
+  older_members_.erase(member);
+  if (feature_level < state::level::kRepair) older_members_.insert(member);
+}
+
 /// The store reports its new checkpoint as intact before the node learns of the installation.
 bool CheckpointRepair::is_wanted(Instant now) const {
-  return (is_running() || store_.is_damaged()) && machine_.feature_level() >= state::level::kRepair &&
-         failures_ < kMaxFailures && now >= not_before_ &&
-         driver_.own_disk_space() == raft::DiskSpace::kEnough;
+  return (is_running() || options_.lacks_state || store_.is_damaged()) && is_allowed() &&
+         now >= not_before_ && driver_.own_disk_space() == raft::DiskSpace::kEnough;
 }
 
 void CheckpointRepair::run(Instant now) {
+  if (!options_.lacks_state && !store_.is_unwritable()) {
+    waiting_since_ = kNever;
+  } else if (is_running() || waiting_since_ == kNever) {
+    waiting_since_ = now;
+  }
   if (is_running()) {
     if (term_ != driver_.term() || now > granted_at_ + kSilenceOfLeader * options_.ask_again ||
         !is_wanted(now)) {
@@ -40,8 +64,8 @@ void CheckpointRepair::run(Instant now) {
 
 void CheckpointRepair::ask(Instant now) {
   next_run_ = now + options_.ask_again;
-  if (const MemberId leader = driver_.status().leader)
-    driver_.send(leader, raft::Repair{is_running() ? Step::kReady : Step::kWanted, machine_.applied()});
+  if (const MemberId leader = driver_.status().leader; leader && !older_members_.contains(leader))
+    driver_.send(leader, raft::Repair{is_running() ? Step::kReady : Step::kWanted, applied()});
 }
 
 void CheckpointRepair::receive(Instant now, Step step) {
@@ -55,15 +79,17 @@ void CheckpointRepair::receive(Instant now, Step step) {
   granted_at_ = now;
   if (is_running()) return;
   term_ = driver_.term();
+  committed_at_grant_ = driver_.status().commit;
   piece_received(now);
   driver_.hold_for_repair(!HOLDFAST_SEEDED_BUG(repair_keeps_applying));
-  logging_.write(LogLevel::kWarn, "repair_begun", {{"index", machine_.applied()}});
+  logging_.write(LogLevel::kWarn, "repair_begun", {{"index", applied()}});
   ask(now);
 }
 
-void CheckpointRepair::installed(Instant now) {
-  if (!is_running()) return;
-  logging_.write(LogLevel::kInfo, "repair_finished", {{"index", machine_.applied()}});
+void CheckpointRepair::installed(Instant now, Index index) {
+  waiting_since_ = kNever;
+  if (!is_running() && !options_.lacks_state) return;
+  logging_.write(LogLevel::kInfo, "repair_finished", {{"index", index}});
   not_before_ = now + kRepairInterval;
   failures_ = handovers_ = 0;
   end();

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -29,8 +31,11 @@ namespace holdfast::node {
 class CheckpointRepair {
  public:
   struct Options {
+    MemberId self;
     Duration ask_again;
     Duration patience;  ///< between two attempts; a snapshot may take ten times as long to start
+    bool lacks_state;   ///< raft::Options::lacks_state
+    Instant not_before;
   };
   static constexpr int kMaxFailures = 3;
   static constexpr int kMaxHandovers = 3;
@@ -39,12 +44,22 @@ class CheckpointRepair {
 
   CheckpointRepair(Options options, const state::Machine& machine, Driver& driver,
                    const CheckpointStore& store, LogSink& logging)
-      : options_(options), machine_(machine), driver_(driver), store_(store), logging_(logging) {}
+      : options_(options),
+        machine_(machine),
+        driver_(driver),
+        store_(store),
+        logging_(logging),
+        not_before_(options.not_before) {}
 
   void run(Instant now);
   Instant due() const { return next_run_; }
   /// Requires: the message is from the leader of the current term.
   void receive(Instant now, raft::Repair::Step step);
+  void member_connected(MemberId member, std::uint16_t feature_level);
+
+  /// This member cannot continue without a repair, and no leader has started one in time.
+  bool is_hopeless(Instant now) const;
+  Instant not_before() const { return not_before_; }
 
   /// Only a follower can receive a snapshot.
   bool wants_handover(Instant now) const {
@@ -59,16 +74,18 @@ class CheckpointRepair {
   bool is_running() const { return term_.has_value(); }
   /// Whether the snapshot repairs this member although its log already contains the snapshot's entries.
   bool takes(const raft::Snapshot& snapshot) const {
-    return is_running() && snapshot.index > machine_.applied() && driver_.has_committed(snapshot);
+    return is_running() && snapshot.index > applied() && driver_.has_committed(snapshot);
   }
   void piece_received(Instant now) { deadline_ = now + kPatienceFactor * options_.patience; }
   /// Of any snapshot.
-  void installed(Instant now);
+  void installed(Instant now, Index index);
   void not_installed(Instant now) { fail(now, "the snapshot was not installed"); }
 
  private:
   static constexpr int kPatienceFactor = 10;
 
+  Index applied() const { return options_.lacks_state ? committed_at_grant_ : machine_.applied(); }
+  bool is_allowed() const;
   bool is_wanted(Instant now) const;
   void ask(Instant now);
   void fail(Instant now, const char* reason);
@@ -82,6 +99,9 @@ class CheckpointRepair {
 
   std::optional<Term> term_;  // of the leader that has granted the running repair
   Instant granted_at_;
+  Index committed_at_grant_;
+  Instant waiting_since_ = kNever;    // for a repair without which this member cannot continue
+  std::set<MemberId> older_members_;  // whose version sends no snapshot for a repair
   Instant deadline_;
   Instant next_run_ = kNever;
   Instant not_before_;

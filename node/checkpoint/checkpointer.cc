@@ -52,6 +52,13 @@ void Checkpointer::applied(const raft::Entry& entry) {
     store_.drop_history(machine_.first_watchable());
 }
 
+void Checkpointer::release_if_stuck() {
+  if (state_ != State::kCommitting || !store_.is_unwritable()) return;
+  for (auto& done : std::exchange(finishing_, {})) done();
+  for (auto& done : std::exchange(finished_, {})) done();
+  if (resting_) rest();
+}
+
 void Checkpointer::run_if_due() {
   if (state_ != State::kIdle) return;
   if (is_backlogged()) compact();
@@ -233,11 +240,11 @@ void Checkpointer::finish(Callback<void()> done) {
 
 void Checkpointer::suspend(Callback<void()> resting) {
   resting_ = std::move(resting);
-  if (state_ == State::kIdle) rest();
+  if (state_ == State::kIdle || state_ == State::kSuspended) rest();
 }
 
 void Checkpointer::rest() {
-  state_ = State::kSuspended;
+  before_suspension_ = std::exchange(state_, State::kSuspended);
   for (auto& done : std::exchange(finished_, {})) done();
   auto resting = std::exchange(resting_, {});
   resting();
@@ -245,11 +252,13 @@ void Checkpointer::rest() {
 
 void Checkpointer::resume() {
   INVARIANT(state_ == State::kSuspended, "only a checkpointr that rests is resumed");
-  state_ = State::kIdle;
+  state_ = before_suspension_;
 }
 
 void Checkpointer::replaced() {
+  before_suspension_ = State::kIdle;
   resume();
+  for (auto& waiting : std::exchange(writing_, {})) wanted_.push_back(std::move(waiting));
   checkpoint_index_ = machine_.applied();
   compacted_ = std::max(compacted_, checkpoint_index_);
   retention_.start_at(checkpoint_index_);

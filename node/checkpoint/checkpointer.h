@@ -73,6 +73,8 @@ class Checkpointer {
   /// Begins no more checkpoints; runs `resting` when none is under way.
   void suspend(Callback<void()> resting);
   void resume();
+  /// Ends the waits of finish() and suspend() for a checkpoint that the store cannot write.
+  void release_if_stuck();
   /// The machine became that of another member's checkpoint, and so did the stored image. Requires:
   /// suspended.
   void replaced();
@@ -133,6 +135,7 @@ class Checkpointer {
 
   // Owned by the loop.
   State state_ = State::kIdle;
+  State before_suspension_ = State::kIdle;
   std::size_t walked_ = 0;  // rows, for the checkpoint that is being made
   std::size_t walked_bytes_ = 0;
   CheckpointPace pace_;

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "state/memory_use.h"
+
 namespace holdfast::node {
 
 namespace {
@@ -10,12 +12,25 @@ namespace {
 /// Filled on the store's thread, taken over on the loop.
 class MachineLoader final : public CheckpointLoader {
  public:
-  explicit MachineLoader(std::uint16_t feature_level) : machine(feature_level) {}
-  Result<void> take(std::size_t table, const Row& row) override { return machine.load(table, row); }
-  Revision history_wanted() const override { return machine.history_wanted(); }
-  Result<void> take_history(const HistoryRow& row) override { return machine.load_history(row.changes); }
-  Result<void> finish(const ValueReader& read_value) override { return machine.finish_loading(read_value); }
-  state::Machine machine;
+  MachineLoader(std::uint16_t feature_level, std::uint64_t max_bytes)
+      : machine_(feature_level), max_bytes_(max_bytes) {}
+  Result<void> take(std::size_t table, const Row& row) override { return machine_.load(table, row); }
+  Revision history_wanted() const override { return machine_.history_wanted(); }
+  Result<void> take_history(const HistoryRow& row) override { return machine_.load_history(row.changes); }
+  /// The values that do not fit are checked all the same, so that the checkpoint is known to load.
+  Result<void> finish(const ValueReader& read_value) override {
+    return machine_.finish_loading([&](ValueId id) {
+      Result<Blob> value = read_value(id);
+      is_complete_ = is_complete_ && state::full_memory_bytes(machine_.tables()) < max_bytes_;
+      return is_complete_ || !value ? value : Blob("placeholder");
+    });
+  }
+  state::Machine* complete_machine() { return is_complete_ ? &machine_ : nullptr; }
+
+ private:
+  state::Machine machine_;
+  const std::uint64_t max_bytes_;
+  bool is_complete_ = true;
 };
 
 }  // namespace
@@ -92,18 +107,18 @@ void SnapshotReceiver::refuse(const Error& why) {
   given_up(true);
 }
 
-void SnapshotReceiver::install(std::uint16_t feature_level,
-                               Callback<void(const Result<void>&, state::Machine&)> done) {
+void SnapshotReceiver::install(std::uint16_t feature_level, std::uint64_t max_bytes,
+                               Callback<void(const Result<void>&, state::Machine*)> done) {
   // Owners: the store and the completion. In the end the loader holds the old machine, which is too large to
   // be freed on the loop.
-  auto loader = std::make_shared<MachineLoader>(feature_level);
+  auto loader = std::make_shared<MachineLoader>(feature_level, max_bytes);
   auto completion = [this, loader, done = std::move(done)](const Result<void>& installed) mutable {
     if (installed) {
       state_ = State::kIdle;
     } else {
       logging_.write(LogLevel::kWarn, "snapshot_not_installed", {{"error", installed.error().message}});
     }
-    done(installed, loader->machine);
+    done(installed, loader->complete_machine());
   };
   store_.install(snapshot_, loader, lifetime_.guard(std::move(completion)));
 }

@@ -37,8 +37,10 @@ class SnapshotReceiver {
   /// Requires: it comes from the leader of the current term, and this member can use its image.
   void receive(MemberId from, raft::InstallSnapshot piece);
   /// Has the store install the complete file and load a machine from it. On success, `done` swaps that
-  /// machine with the node's. On failure, given_up() must follow.
-  void install(std::uint16_t feature_level, Callback<void(const Result<void>&, state::Machine&)> done);
+  /// machine with the node's. The machine is null if its large values would have exceeded `max_bytes`.
+  /// On failure, given_up() must follow.
+  void install(std::uint16_t feature_level, std::uint64_t max_bytes,
+               Callback<void(const Result<void>&, state::Machine*)> done);
   /// `refuse`: the checkpoint was damaged, the leader is to send another.
   void given_up(bool refuse);
 

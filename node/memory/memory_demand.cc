@@ -233,15 +233,17 @@ class DemandEstimator {
     return {std::min(one.priority, other.priority), one.bytes + other.bytes};
   }
 
-  static MemoryDemand put_demand(const config::KeyValue* old, std::size_t key_bytes, std::size_t value_bytes,
-                                 bool has_lease) {
+  MemoryDemand put_demand(const config::KeyValue* old, std::size_t key_bytes, std::size_t value_bytes,
+                          bool has_lease) const {
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
-    // The user's name is left out of the comparison, so that any user can overwrite a value with one as
-    // large.
-    const std::size_t user_bytes = old != nullptr ? old->user().size() : 0;
-    const std::size_t after = config::memory_bytes(key_bytes, user_bytes + value_bytes, has_lease);
-    if (after <= before) return {MemoryPriority::kUpkeep, config::kHistoryStepBytes};
-    return {MemoryPriority::kData, after - before + config::kHistoryStepBytes};
+    const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease, tables_);
+    // A value may always be replaced with one that is no larger, by any user. A small value can still count
+    // for more than the large value that it replaces.
+    const bool is_larger =
+        old == nullptr || config::memory_bytes(key_bytes, value_bytes, has_lease) >
+                              config::memory_bytes(key_bytes, old->value().size(), bool(old->lease()));
+    return {is_larger ? MemoryPriority::kData : MemoryPriority::kUpkeep,
+            after - std::min(before, after) + config::kHistoryStepBytes};
   }
 
   /// The size of the instance after the registration. `old`: null if the instance is new.
@@ -274,6 +276,14 @@ class DemandEstimator {
 };
 
 }  // namespace
+
+std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
+                          const state::Tables& tables) {
+  const bool is_large = value_bytes >= config::ConfigTable::kLargeValueBytes &&
+                        tables.feature_level >= state::level::kLargeValues;
+  return config::memory_bytes(key_bytes, value_bytes, has_lease) -
+         (is_large ? config::uncounted_bytes(value_bytes) : 0);
+}
 
 MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables) {
   return std::visit(DemandEstimator(tables, command.author ? command.author->user : UserId()),

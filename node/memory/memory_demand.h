@@ -22,6 +22,10 @@ struct MemoryDemand {
   std::size_t bytes = 0;  ///< the estimated growth of the state, without the session's stored outcome
 };
 
+/// The estimate of a key that is written now.
+std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
+                          const state::Tables& tables);
+
 MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables);
 
 }  // namespace holdfast::node

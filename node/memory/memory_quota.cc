@@ -6,7 +6,6 @@
 #include <variant>
 
 #include "base/limits.h"
-#include "config/key_memory.h"
 #include "node/memory/memory_demand.h"
 #include "raft/quorum.h"
 
@@ -81,7 +80,8 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_
   const std::uint64_t used = use.total() + pending_bytes;
   // The most common write skips the lookup of its key while there is plenty of memory.
   if (const auto* const put = std::get_if<config::Put>(&command.operation); put != nullptr && !is_stalled) {
-    const std::size_t bytes = config::memory_bytes(put->key.size(), put->value.size(), bool(put->lease));
+    const std::size_t bytes =
+        new_key_bytes(put->key.size(), put->value.size(), bool(put->lease), machine_.tables());
     if (used + bytes < percent(kWarningPercent)) return bytes;
   }
 

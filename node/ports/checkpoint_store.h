@@ -79,6 +79,8 @@ class CheckpointStore {
 
   /// Whether part of the stored checkpoint is known to be unreadable.
   virtual bool is_damaged() const { return false; }
+  /// A write has needed a damaged page. No commit becomes durable until a snapshot replaces the checkpoint.
+  virtual bool is_unwritable() const { return false; }
 };
 
 }  // namespace holdfast::node

@@ -1,5 +1,6 @@
 #include "server/start/boot.h"
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <optional>
@@ -83,6 +84,38 @@ Result<void> identify(Disk& disk, const Options& options, const FirstBoot& first
   return {};
 }
 
+Result<void> open_checkpoint(Disk& disk, storage::CheckpointStoreOptions options, const std::string& file) {
+  disk.snapshots.reset();
+  disk.checkpoint.reset();
+  options.location = disk.directory->checkpoint(file);
+  auto checkpoint = storage::SqliteCheckpointStore::open(options);
+  if (!checkpoint) return fail(checkpoint.error());
+  disk.checkpoint = *std::move(checkpoint);
+  disk.snapshots = std::make_unique<storage::SqliteSnapshotStore>(*disk.checkpoint, *disk.log, options.post);
+  return {};
+}
+
+Result<storage::CheckpointState> load_machine(storage::SqliteCheckpointStore& checkpoint,
+                                              state::Machine& machine) {
+  auto stands =
+      checkpoint.load([&machine](std::size_t table, const Row& row) { return machine.load(table, row); });
+  if (!stands) return stands;
+  const auto redone = checkpoint.load_history(
+      machine.history_wanted(),
+      [&machine](const node::HistoryRow& row) { return machine.load_history(row.changes); });
+  if (!redone) return fail(redone.error());
+  const auto whole = machine.finish_loading([&checkpoint](ValueId id) { return checkpoint.load_value(id); });
+  return whole ? stands : fail(whole.error());
+}
+
+bool has_other_voters(const storage::Identity& identity, const storage::LogContents& log) {
+  const raft::Membership* newest = log.base_membership ? &*log.base_membership : &identity.membership;
+  for (const raft::Entry& entry : log.entries) {
+    if (entry.membership) newest = entry.membership.get();
+  }
+  return std::ranges::any_of(newest->voters, [&](const auto& voter) { return voter.id != identity.member; });
+}
+
 }  // namespace
 
 Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, storage::Poster post,
@@ -153,7 +186,7 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
 }
 
 Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, storage::Poster post,
-                           storage::FatalHandler fatal) {
+                           storage::FatalHandler fatal, bool may_repair) {
   if (disk.first_boot) {
     if (auto founded = found(disk); !founded) return fail(founded.error());
   }
@@ -164,24 +197,34 @@ Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, st
   if (auto removed = disk.directory->remove_strays(log.checkpoint_file); !removed)
     return fail(removed.error());
   storage::CheckpointStoreOptions checkpoint_options;
-  checkpoint_options.location = disk.directory->checkpoint(log.checkpoint_file);
   checkpoint_options.space = disk.space.get();
   checkpoint_options.tables = state::table_descriptions();
   checkpoint_options.data_id = disk.identity.data_id;
-  checkpoint_options.post = post;
+  checkpoint_options.post = std::move(post);
   checkpoint_options.fatal = std::move(fatal);
   checkpoint_options.clock = monotonic_time;
   checkpoint_options.logging = disk.logging;
-  auto checkpoint = storage::SqliteCheckpointStore::open(std::move(checkpoint_options));
-  if (!checkpoint) return fail(checkpoint.error());
-  disk.checkpoint = *std::move(checkpoint);
-  disk.snapshots =
-      std::make_unique<storage::SqliteSnapshotStore>(*disk.checkpoint, *disk.log, std::move(post));
+  checkpoint_options.awaits_repair = true;
 
   InitialState initial;
   initial.runs = *std::move(runs);
   initial.machine = std::make_unique<state::Machine>();
-  auto restored = load_state(disk.identity, std::move(log), *disk.checkpoint, *initial.machine);
+  const Result<void> opened = open_checkpoint(disk, checkpoint_options, log.checkpoint_file);
+  auto stands = opened ? load_machine(*disk.checkpoint, *initial.machine) : fail(opened.error());
+  if (!stands) {
+    // A file that belongs elsewhere is not damaged, and its error has other advice.
+    const bool is_damaged = stands.error().code == Errc::kCorrupt &&
+                            (opened || stands.error().message.ends_with(storage::kReplaceMember));
+    if (!may_repair || !is_damaged || !has_other_voters(disk.identity, log)) return fail(stands.error());
+    initial.damage = stands.error();
+    initial.machine = std::make_unique<state::Machine>();
+    // The log names the damaged file until a snapshot is installed, so the next start removes the empty file.
+    if (auto empty = open_checkpoint(disk, checkpoint_options, storage::checkpoint_file_name(Index()));
+        !empty)
+      return fail(stands.error());
+    stands = storage::CheckpointState{log.base_index, {}};
+  }
+  auto restored = storage::restore(disk.identity, std::move(log), *stands);
   if (!restored) return fail(restored.error());
   initial.restored = *std::move(restored);
   return initial;
@@ -189,15 +232,8 @@ Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, st
 
 Result<raft::Restored> load_state(const storage::Identity& identity, storage::LogContents log,
                                   storage::SqliteCheckpointStore& checkpoint, state::Machine& machine) {
-  const auto stands =
-      checkpoint.load([&machine](std::size_t table, const Row& row) { return machine.load(table, row); });
+  const auto stands = load_machine(checkpoint, machine);
   if (!stands) return fail(stands.error());
-  const auto redone = checkpoint.load_history(
-      machine.history_wanted(),
-      [&machine](const node::HistoryRow& row) { return machine.load_history(row.changes); });
-  if (!redone) return fail(redone.error());
-  const auto whole = machine.finish_loading([&checkpoint](ValueId id) { return checkpoint.load_value(id); });
-  if (!whole) return fail(whole.error());
   return storage::restore(identity, std::move(log), *stands);
 }
 

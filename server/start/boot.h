@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "node/ports/member_report.h"
 #include "raft/core.h"
 #include "server/options/options.h"
 #include "server/start/join.h"
@@ -40,6 +41,15 @@ struct InitialState {
   std::unique_ptr<state::Machine> machine;
   raft::Restored restored;
   std::vector<raft::RunId> runs;  ///< see raft::PeerInfo
+  /// Why the checkpoint could not be loaded. The machine and the checkpoint's store are then empty.
+  std::optional<Error> damage;
+};
+
+/// Why the previous server of this process has ended. Empty for the first server.
+struct Restart {
+  std::optional<node::MemberReport> departed;  ///< it had to leave its cluster
+  bool is_reload = false;                      ///< node::Options::reload
+  Instant repair_not_before;
 };
 
 /// Supplies the initial members at the first start. See server/discovery/discovery.h.
@@ -57,9 +67,11 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
                        storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
                        const DiscoverMembers& discover = {});
 
-/// Makes the directory this member's, if it is new, and reads the state. Errors: kStorage, kCorrupt.
+/// Makes the directory this member's, if it is new, and reads the state.
+/// `may_repair`: a damaged checkpoint is not an error if the cluster has other voters.
+/// Errors: kStorage, kCorrupt.
 Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, storage::Poster post,
-                           storage::FatalHandler fatal);
+                           storage::FatalHandler fatal, bool may_repair = false);
 
 /// Reads the state as of the checkpoint into `machine`. Returns: what is to be applied to it, and what the
 /// core starts from. Requires: a new machine; the checkpoint's store has not started. Errors: kStorage,

@@ -38,6 +38,19 @@ Result<void> await_own_name(const Options& options, Lobby& lobby) {
   return {};
 }
 
+/// The options that change the data directory, such as --force-new-cluster, apply only to the first server.
+Result<Disk> reopen_disk(Options options, DiskPorts ports, LogSink& logging) {
+  options.vacuum = false;
+  const auto vanished = [&] {
+    return fail(Errc::kStorage, "the data directory \"" + options.data_dir.string() +
+                                    "\" was emptied while the member ran; check the volume");
+  };
+  return open_disk(
+      options, [&]() -> Result<NewMember> { return vanished(); }, std::move(ports.post),
+      std::move(ports.fatal), std::move(ports.log_runner), logging,
+      [&](storage::DataDirectory&) -> Result<std::vector<ClusterMember>> { return vanished(); });
+}
+
 }  // namespace
 
 bool advertises_host_name(const Options& options) {
@@ -45,9 +58,10 @@ bool advertises_host_name(const Options& options) {
   return address && net::known_addresses(address->host).empty();
 }
 
-Result<Disk> start_up(const Options& options, const std::optional<node::MemberReport>& departed,
-                      const PortEncryption& encryption, net::EventLoop& loop, DiskPorts ports,
-                      ServiceManager& manager, LogSink& logging) {
+Result<Disk> start_up(const Options& options, const Restart& restart, const PortEncryption& encryption,
+                      net::EventLoop& loop, DiskPorts ports, ServiceManager& manager, LogSink& logging) {
+  if (restart.is_reload) return reopen_disk(options, std::move(ports), logging);
+  const std::optional<node::MemberReport>& departed = restart.departed;
   Lobby lobby(options, encryption, loop, manager, logging);
   const AskCluster ask = [&](Duration within) {
     return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options), logging);

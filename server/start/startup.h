@@ -1,7 +1,5 @@
 #pragma once
 
-#include <optional>
-
 #include "server/start/boot.h"
 #include "server/start/lobby.h"
 
@@ -16,11 +14,9 @@ struct DiskPorts {
 
 /// Decides which member this process is, and opens its data directory. Depending on the options, this joins a
 /// cluster, forces a new cluster, or waits for the other members, and it runs the event loop meanwhile.
-/// `departed`: the report of the previous server of this process, if that server had to leave its cluster.
 /// Errors: those of the other files in this folder.
-Result<Disk> start_up(const Options& options, const std::optional<node::MemberReport>& departed,
-                      const PortEncryption& encryption, net::EventLoop& loop, DiskPorts ports,
-                      ServiceManager& manager, LogSink& logging);
+Result<Disk> start_up(const Options& options, const Restart& restart, const PortEncryption& encryption,
+                      net::EventLoop& loop, DiskPorts ports, ServiceManager& manager, LogSink& logging);
 
 /// Whether other members reach this member through DNS.
 bool advertises_host_name(const Options& options);

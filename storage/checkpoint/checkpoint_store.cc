@@ -241,6 +241,7 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
   const std::string before = name_of(*on_.checkpoint);
   on_.checkpoint = std::move(on_.next);
   maintenance_ = {};
+  is_unwritable_ = false;
   verification_.report({});
   leave_room_for_log();
   retire_checkpoint(files(), directory_of(options_.location), before, name_of(*on_.checkpoint));
@@ -248,6 +249,7 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
 }
 
 void SqliteCheckpointStore::advance() {
+  if (is_unwritable_) return steps_.clear();
   try {
     while (steps_done_ < steps_.size()) {
       const auto is_commit = [](const auto& step) { return std::holds_alternative<CheckpointCommit>(step); };
@@ -266,6 +268,12 @@ void SqliteCheckpointStore::advance() {
     }
   } catch (const DiskFull&) {
     if (!met_full_disk()) throw;
+  } catch (const StorageFailure& failure) {
+    if (!failure.is_damage() || !options_.awaits_repair) throw;
+    met_damage(failure.to_error());
+    steps_.clear();
+    write_error_ = failure.what();
+    is_unwritable_ = true;
   }
 }
 
@@ -338,8 +346,7 @@ void SqliteCheckpointStore::verify_if_due() {
     const auto result = verification_.run([&] {
       if (!on_.checkpoint->verify(Verification::kSliceBytes)) return false;
       // This step cannot be sliced. A receiver makes the same check, so a large file gets it only when a
-      // second
-      // snapshot in a row suggests that the first was rejected.
+      // second snapshot in a row suggests that the first was rejected.
       const bool is_repeated = std::exchange(was_awaited_, is_awaited);
       const bool is_small = on_.checkpoint->space().bytes <= kMostRewrittenBytes;
       if (is_small || is_damaged() || (is_awaited && is_repeated)) on_.checkpoint->verify_structure();
@@ -356,7 +363,7 @@ void SqliteCheckpointStore::verify_if_due() {
 
 /// Between two checkpoints, and not while somebody reads the file: all would gather in the write-ahead log.
 Maintenance SqliteCheckpointStore::maintain() {
-  if (on_.checkpoint->in_transaction() || on_.copies.holds_file()) return Maintenance::kAll;
+  if (on_.checkpoint->in_transaction() || on_.copies.holds_file() || is_unwritable_) return Maintenance::kAll;
   makes_room_ = true;
   Maintenance left = Maintenance::kPollLater;
   try {

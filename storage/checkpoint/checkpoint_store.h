@@ -33,6 +33,7 @@ struct CheckpointStoreOptions {
   Clock clock;                           ///< none: no measurements and no periodic checks
   LogSink* logging = nullptr;
   std::size_t wal_checkpoint_bytes = 4 << 20;  ///< of write-ahead log
+  bool awaits_repair = false;  ///< a write that needs a damaged page is not fatal: see is_unwritable()
 };
 
 /// What the checkpoint's thread works on.
@@ -124,7 +125,10 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
                     Callback<void(std::vector<node::HistoryRow>)> result) override;
   void visit_history(Revision from, Visit visit, Callback<void()> done) override;
   void drop_history(Revision first) override;
-  bool is_damaged() const override { return counters_.is_damaged; }
+  bool is_damaged() const override { return counters_.is_damaged || is_unwritable_; }
+  bool is_unwritable() const override { return is_unwritable_; }
+  /// Requires: is_unwritable().
+  const std::string& write_error() const { return write_error_; }
   /// Verifies the whole checkpoint. `done` runs on the checkpoint's thread. Errors: kCorrupt.
   void verify(Callback<void(CheckpointFiles&, Result<void>)> done);
 
@@ -198,7 +202,9 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   // The loop's. Owners: this, and the task that ends a replacement.
   std::shared_ptr<bool> replacing_ = std::make_shared<bool>(false);
 
-  bool stopped_ = false;  // the owner's
+  bool stopped_ = false;     // the owner's
+  std::string write_error_;  // set before is_unwritable_
+  std::atomic<bool> is_unwritable_ = false;
   std::atomic<std::uint64_t> frames_written_ = 0;
   node::WriteCounters counters_;
   Verification verification_{options_.clock, options_.logging, counters_};  // the store's thread uses it

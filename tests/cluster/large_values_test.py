@@ -3,6 +3,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import random
+import re
 import signal
 import sqlite3
 import unittest
@@ -123,6 +124,109 @@ class LargeValues(unittest.TestCase):
             self.assertEqual(read_old().json["entries"][0]["value"], "vermilion" * 2000)
             restart(cluster, signal.SIGKILL)
             self.assertEqual(stored(cluster, cluster.endpoint("n1")), stored(cluster, cluster.endpoint("n2")))
+
+
+class DamagedRows(unittest.TestCase):
+    KEYS = {f"key/{number:03}": "vermilion" * 70 for number in range(40)}
+
+    def fill_and_stop(self, cluster):
+        cluster.await_log("n1", AT_NEWEST_LEVEL)
+        for key, value in self.KEYS.items():
+            bulk.put(cluster.endpoint("n1"), key, value)
+        cluster.ok("get", "key/000", endpoints=cluster.endpoint("n1"))
+        cluster.kill("n1", signal.SIGTERM)
+        return cluster.dir / "n1" / "state.db"
+
+    def root_page(self, database, table):
+        [(page,)] = query(database, f"select rootpage from sqlite_schema where name = '{table}'")
+        return page
+
+    def zero(self, database, page):
+        with open(database, "r+b") as file:
+            file.seek((page - 1) * PAGE)
+            file.write(bytes(PAGE))
+
+    def check_repaired(self, cluster):
+        cluster.await_log("n1", "event=repair_finished")
+        found = cluster.ok("get", "key/", "--prefix", endpoints=cluster.endpoint("n1"))["entries"]
+        self.assertEqual({entry["key"]: entry["value"] for entry in found}, self.KEYS)
+        restart(cluster, signal.SIGKILL)
+        self.assertEqual(stored(cluster, cluster.endpoint("n1")), stored(cluster, cluster.endpoint("n2")))
+        self.assertNotIn("event=repair_awaited", cluster.log("n1"))
+
+    def test_a_member_that_cannot_load_its_checkpoint_gets_a_snapshot(self):
+        for table in (None, "config"):
+            with self.subTest(table), Cluster() as cluster:
+                database = self.fill_and_stop(cluster)
+                self.zero(database, self.root_page(database, table) if table else 1)
+                with Load(cluster) as load:
+                    cluster.start("n1")
+                    cluster.await_log("n1", "event=reloading_state")
+                    load.await_more()
+                self.check_repaired(cluster)
+
+    def test_a_member_without_its_state_serves_no_client_and_keeps_the_damaged_file(self):
+        with Cluster() as cluster:
+            database = self.fill_and_stop(cluster)
+            cluster.kill("n2")
+            cluster.kill("n3")
+            self.zero(database, 1)
+            content = database.read_bytes()
+            cluster.start("n1")
+            cluster.await_log("n1", "event=repair_awaited")
+            with self.assertRaises(ConnectionRefusedError):
+                bulk.post(cluster.endpoint("n1"), "cluster/self", {})
+            self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+            self.assertEqual(database.read_bytes(), content)
+
+    def test_a_zeroed_root_page_of_any_table_is_reported_as_damage_that_a_snapshot_can_repair(self):
+        with Cluster() as cluster:
+            cluster.await_log("n1", AT_NEWEST_LEVEL)
+            cluster.ok("user", "add", "ana", "--no-password")
+            for value in ("old", "new"):
+                cluster.ok("put", "large", value * 1000)
+            cluster.ok("lock", "deploy", "--", "true")
+            database = self.fill_and_stop(cluster)
+            cluster.kill("n2")
+            cluster.kill("n3")
+            intact = database.read_bytes()
+            tables = query(database, "select name, rootpage from sqlite_schema where type = 'table'")
+            self.assertGreater(len(tables), 10)
+            for name, page in tables:
+                database.write_bytes(intact)
+                self.zero(database, page)
+                cluster.start("n1")
+                eventually(lambda: re.search("event=(repair_awaited|storage_damaged)", cluster.log("n1")), name)
+                self.assertEqual(cluster.kill("n1", signal.SIGTERM), 0)
+
+    def damage_list_of_replaced_values(self, cluster):
+        """A start does not read this table, but the next overwrite of a large value must write to it."""
+        cluster.await_log("n1", AT_NEWEST_LEVEL)
+        cluster.ok("put", "large", "old" * 1000)
+        database = self.fill_and_stop(cluster)
+        self.zero(database, self.root_page(database, "replaced_values"))
+
+    def test_a_member_that_cannot_write_its_checkpoint_gets_a_snapshot(self):
+        with Cluster(options=("--checkpoint-interval", "1s")) as cluster:
+            self.damage_list_of_replaced_values(cluster)
+            cluster.ok("put", "large", "new" * 1000)
+            cluster.start("n1")
+            self.check_repaired(cluster)
+
+    def test_a_single_node_that_cannot_write_its_checkpoint_exits(self):
+        with Cluster(members=1, options=("--checkpoint-interval", "1s")) as cluster:
+            self.damage_list_of_replaced_values(cluster)
+            restart(cluster)
+            cluster.run("put", "large", "new" * 1000)
+            self.assertEqual(cluster.servers["n1"].wait(30), 74)
+            self.assertIn("the file is damaged", cluster.log("n1"))
+
+    def test_a_single_node_that_cannot_load_its_checkpoint_exits(self):
+        with Cluster(members=1) as cluster:
+            self.zero(self.fill_and_stop(cluster), 1)
+            cluster.start("n1")
+            self.assertEqual(cluster.servers["n1"].wait(30), 1)
+            self.assertIn("the file is damaged", cluster.log("n1"))
 
 
 if __name__ == "__main__":

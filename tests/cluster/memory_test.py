@@ -38,10 +38,6 @@ def write(cluster, total, value_bytes, keys=10 ** 9):
                    capture_output=True, timeout=120, check=False, env=cluster.environment())
 
 
-def revision(cluster):
-    return cluster.ok("get", "shop/marker")["revision"]
-
-
 def fill(cluster, total, value_bytes):
     """A fast writer stops short of the quota, because its pending writes and its session count too."""
     write(cluster, total, value_bytes)
@@ -134,21 +130,27 @@ class FastWriter(unittest.TestCase):
     def test_a_follower_that_holds_a_full_state_can_install_a_snapshot_under_load(self):
         with Limited(3, f"--data={250 * MIB}") as cluster:
             await_caught_up(cluster, "0")
-            write(cluster, 150, 500_000, keys=100)
+            fill(cluster, 200, 500_000)
+            await_caught_up(cluster, "1")
+            keys = [entry["key"] for entry in cluster.ok("get", "/", "--prefix", "--keys-only")["entries"]]
+            self.assertGreater(len(keys) * 500_000, 1.3 * cluster.ok("status")["members"][0]["memory"]["quota"])
             follower, successor = sorted(set(cluster.names) - {cluster.leader()})
             cluster.kill(follower)
-            goal = revision(cluster) + 120
 
-            def is_far_behind():
-                write(cluster, max(1, goal - revision(cluster)), 500_000, keys=100)
-                return revision(cluster) >= goal
-            eventually(is_far_behind, "the follower has missed 120 writes", 120)
+            def overwrite():
+                for key in keys:
+                    request = {"put": {"key": key, "value": "y" * 500_000}}
+                    eventually(lambda request=request: bulk.post(cluster.endpoint(successor), "config/put", request)[0] == 200, "a write")
+            overwrite()
             # The old leader would serve the follower from its log on disk.
             eventually(lambda: cluster.run("leader", "transfer", successor).status == 0, f"{successor} leads")
             cluster.start(follower)
-            write(cluster, 150, 500_000, keys=100)
-            await_caught_up(cluster, "1")
-            cluster.await_log(follower, "event=snapshot_installed")
+            overwrite()
+            await_caught_up(cluster, "2")
+            cluster.await_log(follower, "event=reloading_state")
+            cluster.ok("del", "/", "--prefix", options=("--timeout", "30s"))
+            await_caught_up(cluster, "3")
+            restart_all(cluster)
 
     @unittest.skipIf(has_sanitizer(), "a sanitizer cannot run under a resource limit")
     def test_a_failed_allocation_is_logged_as_out_of_memory(self):

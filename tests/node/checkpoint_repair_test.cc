@@ -52,7 +52,15 @@ struct DamagedFollower : OneNode {
     return restored;
   }
 
-  DamagedFollower() {
+  Options with_handler(bool lacks_state) {
+    Options result = options();
+    result.raft.lacks_state = lacks_state;
+    result.unrepairable = [this](const Error&) { ++exits; };
+    return result;
+  }
+
+  explicit DamagedFollower(bool lacks_state = false)
+      : node(with_handler(lacks_state), ports(), with_leader(), std::make_unique<state::Machine>()) {
     node.start();
     node.peer_connected(kLeader, "n2:2379", {"data-2"});
     append(state::RaiseFeatureLevel{state::level::kRepair});
@@ -93,7 +101,8 @@ struct DamagedFollower : OneNode {
     return node.machine().applied() == node.status().last;
   }
 
-  Node node{options(), ports(), with_leader(), std::make_unique<state::Machine>()};
+  int exits = 0;
+  Node node;
 };
 
 TEST_CASE_METHOD(DamagedFollower,
@@ -116,6 +125,39 @@ TEST_CASE_METHOD(DamagedFollower,
     CHECK(answer(std::chrono::minutes(30), Step::kGranted) == CheckpointRepair::kMaxFailures);
   }
   CHECK(applies());
+  CHECK(exits == 0);
+}
+
+TEST_CASE("a member without a usable checkpoint exits only when no repair is in sight") {
+  const bool lacks_state = GENERATE(false, true);
+  DamagedFollower member(lacks_state);
+  member.checkpoints.unwritable = !lacks_state;
+  const Duration patience = OneNode::options().snapshot_patience;
+  member.answer(patience - seconds(2), std::nullopt);
+  member.answer(3 * patience, Step::kGranted);
+  member.answer(patience - seconds(2), std::nullopt);
+  CHECK(member.exits == 0);
+  member.answer(patience, std::nullopt);
+  CHECK(member.exits == 1);
+}
+
+TEST_CASE(
+    "a member that could not load its checkpoint stores entries, but neither applies them nor campaigns") {
+  DamagedFollower member(true);
+  CHECK_FALSE(member.applies());
+  CHECK(member.node.status().durable == Index(2));
+  member.send(raft::TimeoutNow{});
+  member.pass(member.node, seconds(10));
+  CHECK(member.checkpoints.commits.empty());
+  for (const raft::Message& message : member.transport.sent)
+    CHECK_FALSE(std::holds_alternative<raft::RequestVote>(message.body));
+}
+
+TEST_CASE("a member that could not load its checkpoint asks no leader of an older version") {
+  DamagedFollower member(true);
+  member.node.peer_connected(DamagedFollower::kLeader, "n2:2379", {"data-2"}, state::level::kRepair - 1);
+  member.transport.sent.clear();
+  CHECK(member.answer(seconds(5), std::nullopt) == 0);
 }
 
 }  // namespace

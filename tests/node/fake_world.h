@@ -100,7 +100,8 @@ class FakeCheckpoints final : public CheckpointStore {
     if (!values.contains(id)) return fail(Errc::kCorrupt, "a large value is missing");
     return values.at(id);
   }
-  bool is_damaged() const override { return damaged; }
+  bool is_damaged() const override { return damaged || unwritable; }
+  bool is_unwritable() const override { return unwritable; }
   void drop_history(Revision first) override { dropped.push_back(first); }
   void sync() {
     for (auto& [first, row] : std::exchange(open_history, {})) history[first] = std::move(row);
@@ -120,6 +121,7 @@ class FakeCheckpoints final : public CheckpointStore {
   int slices = 0;
   int value_reads = 0;
   bool damaged = false;
+  bool unwritable = false;
   std::map<ValueId, Blob> values;
   std::vector<RowChange> open_rows;
   std::map<Revision, HistoryRow> open_history;

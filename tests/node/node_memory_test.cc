@@ -271,6 +271,16 @@ TEST_CASE_METHOD(Leader, "a burst of writes cannot overshoot the memory quota") 
   CHECK(percent_used() <= 100);
 }
 
+TEST_CASE_METHOD(Leader, "a large value counts two thirds, and can shrink at full memory") {
+  const std::uint64_t before = node.memory().use.keys;
+  REQUIRE(propose(put_of("large", 30'000)));
+  CHECK((node.memory().use.keys - before) / 1000 == 20);
+  REQUIRE(propose(put_of("edge", config::ConfigTable::kLargeValueBytes)));
+  fill_with_keys();
+  CHECK(propose(put_of("edge", config::ConfigTable::kLargeValueBytes - 1)));
+  CHECK(is_rejected(put_of("edge", config::ConfigTable::kLargeValueBytes)));
+}
+
 TEST_CASE_METHOD(Leader, "one large value cannot take the memory that is reserved for leases") {
   CHECK_THAT(fill_with_keys(300'000).message, Catch::Contains("memory limit"));
   CHECK(is_rejected(put_of("huge", 1'000'000)));

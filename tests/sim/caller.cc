@@ -62,7 +62,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       return world_.at(ready, [self = shared_from_this()] { self->attempt(); });
     }
     Member& member = *world_.find(*address);
-    if (!member.up()) {
+    if (!member.serves()) {
       caller_.endpoints_.failed(*address, "connection refused", now);
       return world_.schedule.after(world_.network.delay(), [self = shared_from_this()] { self->attempt(); });
     }

@@ -31,6 +31,13 @@ struct DiskOptions {
   bool sqlite = false;  ///< SqliteDisk, else ModelDisk
 };
 
+/// Of a checkpoint.
+enum class Damage {
+  kNone,
+  kHistory,  ///< no snapshot can be made
+  kRows,     ///< the checkpoint cannot be loaded or written either
+};
+
 /// What a process finds when it starts.
 struct Found {
   raft::Restored restored;
@@ -105,9 +112,11 @@ class Disk {
   virtual bool flip_bit() = 0;
   /// Every sync takes this long from now on. Zero: as usual.
   virtual void set_sync_time(Duration /*time*/) {}
-  /// No copy of the checkpoint can be made, until another member's checkpoint replaces it.
-  virtual void set_checkpoint_damaged(bool /*is_damaged*/) {}
-  virtual bool is_checkpoint_damaged() const { return false; }
+  /// The damage stays until another member's checkpoint replaces this one.
+  virtual void set_checkpoint_damage(Damage /*damage*/) {}
+  virtual Damage checkpoint_damage() const { return Damage::kNone; }
+  /// As node::CheckpointStore::is_unwritable().
+  virtual bool is_checkpoint_unwritable() const { return false; }
   /// What is written to the log from now on stands for its last commit.
   virtual void begin_last_commit() {}
   /// That commit is discarded at the next start. Requires: no process. Returns: false if it cannot.

@@ -71,16 +71,30 @@ void World::skew_clock(Member& leader) {
 /// The world must also come to rest, with the follower up to date.
 void World::damage_checkpoint(Member& leader, Member& follower) {
   follower.crash();
-  leader.disk().set_checkpoint_damaged(true);
+  leader.disk().set_checkpoint_damage(Damage::kHistory);
   if (options_.voters == 5)
-    members_[follower.number() % options_.voters]->disk().set_checkpoint_damaged(true);
+    members_[follower.number() % options_.voters]->disk().set_checkpoint_damage(Damage::kHistory);
   const Index needed = leader.node()->status().last;
   if (!run_until(std::chrono::seconds(20), [&] { return leader.disk().durable().base > needed; }))
     verdict_.fail(Invariant::kBoundedMemory, "the log is not compacted while a member is down");
   follower.start();
-  const auto is_damaged = [](const auto& member) { return member->disk().is_checkpoint_damaged(); };
+  const auto is_damaged = [](const auto& member) {
+    return member->disk().checkpoint_damage() != Damage::kNone;
+  };
   if (!run_until(std::chrono::seconds(30), [&] { return std::ranges::none_of(members_, is_damaged); }))
     verdict_.fail(Invariant::kProgress, "a damaged checkpoint is not repaired" + standing());
+
+  // A process repairs its checkpoint only once a day.
+  Member& other = *members_[random_.below(options_.voters)];
+  other.crash();
+  other.start();
+  const bool is_found_at_start = random_.chance(50);
+  run_for(std::chrono::seconds(3));
+  if (is_found_at_start) other.crash();
+  other.disk().set_checkpoint_damage(Damage::kRows);
+  other.start();
+  if (!run_until(std::chrono::seconds(20), [&] { return !is_damaged(&other) && other.serves(); }))
+    verdict_.fail(Invariant::kProgress, "a checkpoint with damaged rows is not repaired" + standing());
 }
 
 }  // namespace holdfast::sim

@@ -77,9 +77,10 @@ void Faults::cause_one() {
     case 17:
       return damage_commit(member, a_while);
     case 18:
-      member.disk().set_checkpoint_damaged(true);
+      member.disk().set_checkpoint_damage(random_.chance(50) ? Damage::kHistory : Damage::kRows);
+      if (member.disk().checkpoint_damage() == Damage::kRows && random_.chance(50)) crash(member, a_while);
       return schedule_.after(std::chrono::seconds(4),
-                             [&member] { member.disk().set_checkpoint_damaged(false); });
+                             [&member] { member.disk().set_checkpoint_damage(Damage::kNone); });
     default:
       return rot(member, a_while);
   }

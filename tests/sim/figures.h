@@ -13,6 +13,7 @@ enum class Figure : std::size_t {
   kReadFromLog,     ///< a leader read compacted entries from its disk
   kCheckpoint,      ///< a checkpoint was installed in place of a log
   kRepaired,        ///< it replaced a damaged one
+  kReloaded,        ///< it restarted to load an installed one
   kAdded,           ///< a learner, by a committed membership, as those below
   kPromoted,        ///< a learner became a voter
   kRemoved,         ///< whatever it was
@@ -94,7 +95,7 @@ enum class Figure : std::size_t {
 };
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
-constexpr std::size_t kFigures = 78;
+constexpr std::size_t kFigures = 79;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -104,6 +105,7 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "read_from_log",
                                                  "images",
                                                  "repaired",
+                                                 "reloaded",
                                                  "added",
                                                  "promoted",
                                                  "removed",

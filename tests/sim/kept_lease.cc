@@ -120,7 +120,7 @@ void KeptLease::send(LeaseId lease, Duration patience, Heard heard) {
   };
   world_.schedule.after(
       world_.network.delay(), [world = world_, &member, patience, work, answered, heard_once] {
-        if (!member.up()) return heard_once(fail(Errc::kUnavailable, "connection refused"));
+        if (!member.serves()) return heard_once(fail(Errc::kUnavailable, "connection refused"));
         member.run(
             [world, &member, patience, work, answered] { enter(world, member, patience, work, answered); });
       });

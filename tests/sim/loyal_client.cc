@@ -23,7 +23,7 @@ void LoyalClient::next() {
     if (finishing_) return;
     if (world_.clock.now() >= moves_on_) choose();
     if (world_.clock.now() >= lease_over_) new_lease();
-    if (member_->up() && !world_.network.loses()) random_.chance(50) ? read() : keep_alive();
+    if (member_->serves() && !world_.network.loses()) random_.chance(50) ? read() : keep_alive();
     if (random_.chance(2)) revoke();
     next();
   });

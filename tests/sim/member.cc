@@ -122,7 +122,8 @@ class Member::Process final : public node::Loop,
     });
   }
   void drop_history(Revision first) override { member_.disk_->drop_history(first); }
-  bool is_damaged() const override { return member_.disk_->is_checkpoint_damaged(); }
+  bool is_damaged() const override { return member_.disk_->checkpoint_damage() != Damage::kNone; }
+  bool is_unwritable() const override { return member_.disk_->is_checkpoint_unwritable(); }
 
   // node::SnapshotStore
   void make(Callback<void(Result<node::SnapshotFile>)> done) override {
@@ -174,7 +175,12 @@ class Member::Process final : public node::Loop,
       member.verdict_.fail(Invariant::kStateMachineSafety,
                            member.name() + ": gives up a state that is right");
     };
-    options.diverged = [&member](const Error&) { member.has_diverged(); };
+    options.diverged = [&member](const Error&) { member.exit_and_restart("diverged"); };
+    options.unrepairable = [&member](const Error&) { member.exit_and_restart("unrepairable"); };
+    options.reload = [&member](Instant) {
+      member.verdict_.count(Figure::kReloaded);
+      member.exit_and_restart("reload");
+    };
     return options;
   }
   /// A completion, run in the process as soon as it can.
@@ -257,9 +263,15 @@ void Member::start() {
   verdict_.trace("start", name());
   if (refused_) return;
   if (!observer_.may_start(*this)) return start_again();
+  options_.raft.lacks_state = disk_->checkpoint_damage() == Damage::kRows;
+  if (options_.raft.lacks_state && options_.feature_level < state::level::kRepair) return start_again();
   const Backup* backup = identity_ == founders_ ? backup_.get() : nullptr;
   Result<Found> found = disk_->open(*identity_, backup, disk_events());
   if (!found) return cannot_start(found.error());
+  if (options_.raft.lacks_state) {
+    found->machine = std::make_unique<state::Machine>();
+    found->restored.applied = found->restored.base_index;
+  }
   ++incarnation_;
   options_.raft.info.state_index = found->restored.base_index;
   draw_run();
@@ -329,8 +341,8 @@ void Member::start_again() {
 }
 
 /// As the server does it: at once, whatever is under way.
-void Member::has_diverged() {
-  verdict_.trace("diverged", name());
+void Member::exit_and_restart(const char* reason) {
+  verdict_.trace(reason, name());
   process_->paused = true;
   schedule_.after(Duration(0), [this, incarnation = incarnation_] {
     if (incarnation != incarnation_) return;

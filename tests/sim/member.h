@@ -67,6 +67,8 @@ class Member {
   /// The same, of what is durable.
   const raft::Membership& durable_membership() const;
   bool up() const { return process_ != nullptr; }
+  /// It is up and has loaded its state, so its client ports are open.
+  bool serves() const { return up() && !options_.raft.lacks_state; }
   bool paused() const;
   /// What is left on its disk, as its process was told.
   raft::DiskSpace space() const;
@@ -167,7 +169,7 @@ class Member {
   void disk_failed();
   void cannot_start(const Error& error);
   void start_again();
-  void has_diverged();
+  void exit_and_restart(const char* reason);
   void end_process();
   void draw_run();
   const raft::Membership& newest_membership(const StoredLog& log) const;

@@ -200,12 +200,13 @@ void ModelDisk::make_durable(const LogWrite& write) {
             "no checkpoint is made while one is installed");
   checkpoint_ = write.checkpoint;
   ++installed_;
-  is_checkpoint_damaged_ = false;
+  damage_ = Damage::kNone;
+  is_unwritable_ = false;
 }
 
 void ModelDisk::make_snapshot(Callback<void(Result<node::SnapshotFile>)> done) {
   schedule_.after(delay() * 2, power_->guard([this, done = std::move(done)]() mutable {
-    if (is_checkpoint_damaged_) return done(fail(Errc::kCorrupt, "the checkpoint is damaged"));
+    if (checkpoint_damage() != Damage::kNone) return done(fail(Errc::kCorrupt, "the checkpoint is damaged"));
     std::string& file = copies_[checkpoint_.applied] = to_file(checkpoint_);
     done(node::SnapshotFile{checkpoint_.applied, file.size(), digest_of(file)});
   }));
@@ -292,6 +293,8 @@ void ModelDisk::commit_checkpoint(Index applied, Callback<void()> durable) {
 
 void ModelDisk::checkpoint_synced() {
   if (refuses([this] { checkpoint_synced(); })) return;
+  is_unwritable_ = checkpoint_damage() == Damage::kRows;
+  if (is_unwritable_) return checkpoint_commits_.pop_front();
   checkpoint_arrived();
 }
 
@@ -353,7 +356,7 @@ void ModelDisk::visit_history(Revision from, node::CheckpointStore::Visit visit,
 
 void ModelDisk::crash() {
   power_.emplace();
-  failed_ = false;
+  failed_ = is_unwritable_ = false;
   // The disk may have taken some of what it had not yet confirmed, in order.
   std::size_t arrived = log_writes_.empty() ? 0 : random_.below(log_writes_.size() + 1);
   for (std::size_t i = 0; i < arrived; ++i) make_durable(log_writes_[i]);

@@ -57,8 +57,9 @@ class ModelDisk final : public Disk {
   void empty() override;
   bool flip_bit() override { return false; }
   void set_sync_time(Duration time) override { pace_.set_sync_time(time); }
-  void set_checkpoint_damaged(bool is_damaged) override { is_checkpoint_damaged_ = is_damaged; }
-  bool is_checkpoint_damaged() const override { return is_checkpoint_damaged_; }
+  void set_checkpoint_damage(Damage damage) override { damage_ = damage; }
+  Damage checkpoint_damage() const override { return is_unwritable_ ? Damage::kRows : damage_; }
+  bool is_checkpoint_unwritable() const override { return is_unwritable_; }
   void begin_last_commit() override { before_last_commit_ = durable_; }
   bool damage_last_commit() override;
   void wipe() override;
@@ -129,7 +130,8 @@ class ModelDisk final : public Disk {
   Index keep_from_{UINT64_MAX};
   std::map<Index, raft::Entry> kept_;  // compacted entries
   std::optional<StoredLog> before_last_commit_;
-  bool is_checkpoint_damaged_ = false;
+  Damage damage_ = Damage::kNone;
+  bool is_unwritable_ = false;  // for this process
   std::deque<LogWrite> log_writes_;
   bool syncing_ = false;
 

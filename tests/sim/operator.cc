@@ -154,7 +154,7 @@ void Operator::several() {
 Member* Operator::somebody() {
   std::vector<Member*> up;
   for (const auto& member : world_.members) {
-    if (member->up() && !member->paused()) up.push_back(member.get());
+    if (member->serves() && !member->paused()) up.push_back(member.get());
   }
   if (options_.many_hands && random_.chance(70)) {
     std::vector<Member*> leaders;
@@ -265,7 +265,7 @@ void Operator::join(Member& member) {
 Member* survivor_by_status(const Members& members, const raft::Membership& membership) {
   std::vector<rpc::MemberStatus> status;
   for (const auto& member : members) {
-    if (member->up() && find(membership, member->id())) status.push_back(member->service().status());
+    if (member->serves() && find(membership, member->id())) status.push_back(member->service().status());
   }
   const rpc::MemberStatus* const survivor = rpc::find_survivor(status);
   return survivor ? find(members, survivor->id) : nullptr;

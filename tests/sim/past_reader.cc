@@ -35,7 +35,7 @@ void PastReader::next() {
   world_.after(milliseconds(random_.between(1, 100)), [this] {
     if (finishing_) return;
     Member& member = choose();
-    if (member.up()) random_.chance(75) ? read(member) : list(member);
+    if (member.serves()) random_.chance(75) ? read(member) : list(member);
     next();
   });
 }
@@ -45,7 +45,7 @@ Member& PastReader::choose() {
   Member* chosen = nullptr;
   for (int i = 0; i < 3; ++i) {
     chosen = world_.members[random_.below(world_.members.size())].get();
-    if (chosen->up() && asked_[chosen->id()] != chosen->incarnation()) break;
+    if (chosen->serves() && asked_[chosen->id()] != chosen->incarnation()) break;
   }
   asked_[chosen->id()] = chosen->incarnation();
   return *chosen;

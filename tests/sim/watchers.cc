@@ -32,7 +32,7 @@ void Watcher::look_after() {
   if (alive) member_->node()->watches().close(watch_);
   member_ = nullptr;
   Member& member = *world_.members[random_.below(world_.members.size())];
-  if (member.up() && !member.paused() && goes_on_at(member)) open(member);
+  if (member.serves() && !member.paused() && goes_on_at(member)) open(member);
 }
 
 /// As rpc/position compares them; a member that lags is asked again later.
@@ -229,7 +229,7 @@ void RegistryWatcher::look_after() {
   if (alive()) member_->node()->watches().close(watch_);
   member_ = nullptr;
   Member& member = *world_.members[random_.below(world_.members.size())];
-  if (!member.up() || member.paused()) return;
+  if (!member.serves() || member.paused()) return;
   member_ = &member;
   incarnation_ = member.incarnation();
   move_on_ = world_.schedule.now() + milliseconds(random_.between(500, 6000));

@@ -265,6 +265,10 @@ void World::heal() {
   for (auto& member : members_) {
     if (member->disk_is_away()) return_disk(members_, oracle_, *member);
     member->disk().calm();
+    // A majority without a state needs an operator.
+    if (member->disk().checkpoint_damage() == Damage::kRows)
+      member->disk().set_checkpoint_damage(Damage::kHistory);
+    if (!member->serves()) member->crash();
     member->resume();
     if (find(oracle_.membership(), member->id())) member->revive();
     member->start();
@@ -378,7 +382,7 @@ bool World::converged() const {
 const Member* World::keeper_of_history() const {
   const Revision first = oracle_.machine().first_watchable();
   const auto keeps = [&](const auto& member) {
-    const StoredCheckpoint* checkpoint = member->up() ? member->disk().checkpoint() : nullptr;
+    const StoredCheckpoint* checkpoint = member->serves() ? member->disk().checkpoint() : nullptr;
     if (!checkpoint || checkpoint->history.empty() || !find(oracle_.membership(), member->id())) return false;
     // Some of it may be kept for readers.
     const Revision needed = std::min(first, member->node()->past_reads().index().needed());
@@ -392,7 +396,7 @@ bool World::in_step(const raft::Member& recorded) const {
   const Member* member = find(members_, recorded.id);
   const bool is_found =
       member && (member->peer_address().empty() || member->peer_address() == recorded.peer_address);
-  return is_found && member->up() && member->data_id() == recorded.data_id &&
+  return is_found && member->serves() && member->data_id() == recorded.data_id &&
          member->node()->machine().applied() == oracle_.committed();
 }
 

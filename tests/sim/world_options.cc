@@ -261,6 +261,8 @@ WorldOptions draw_options(std::uint64_t seed) {
   options.disk.tears = options.voters > 1 && random.chance(25);
   if (options.disk.tears) options.faults.damaged_commit = 6;
   if (!options.disk.sqlite && random.chance(15)) options.faults.damaged_checkpoint = 6;
+  if (options.large_values && random.chance(50))
+    options.node.bounds.installation_bytes = random.below(1 << 19);
   return options;
 }
 

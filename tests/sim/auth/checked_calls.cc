@@ -146,7 +146,7 @@ Member& CheckedCalls::choose(bool wants_leader) {
   const std::size_t first = random_.below(world_.members.size());
   for (std::size_t i = 0; i < world_.members.size(); ++i) {
     Member& member = *world_.members[(first + i) % world_.members.size()];
-    if (member.up() && (!wants_leader || member.node()->is_leader())) return member;
+    if (member.serves() && (!wants_leader || member.node()->is_leader())) return member;
   }
   return *world_.members[first];
 }

@@ -68,7 +68,7 @@ void Line::deliver(Member& member, const rpc::Request& request, Duration timeout
     if (answer && is_released_client_) remove_newest_fields(*answer);
     stage_.schedule.after(draw_delay(), [done, answer = std::move(answer)] { done(answer); });
   };
-  if (!member.up()) return respond(fail(Errc::kUnknown, "the proxy cannot reach the member"));
+  if (!member.serves()) return respond(fail(Errc::kUnknown, "the proxy cannot reach the member"));
   if (member.options().feature_level < kJudgedClaimsLevel && has_newest_fields(request))
     return respond(fail(Errc::kInvalidArgument, "unknown field"));
   member.run([this, &member, request, timeout, respond, floor = stage_.acknowledged] {
