@@ -2,9 +2,12 @@
 #include <utility>
 
 #include "config/config_table.h"
+#include "config/key_memory.h"
 
 /// Loads and migrates the large values. Ref: docs/internals/decisions/0070-large-values.md
 namespace holdfast::config {
+
+static_assert(uncounted_bytes(ConfigTable::kLargeValueBytes) == 0, "a smaller value never counts for more");
 
 Result<void> ConfigTable::load_values(ValueId last_id, const ValueReader& read) {
   last_value_id_ = last_id;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 #include "config/rows.h"
@@ -9,8 +10,11 @@ namespace holdfast::config {
 
 /// The part of a large value's memory that the estimate of its key leaves out. An estimate includes half of a
 /// second copy, but neither a delete nor the installation of a snapshot needs a second copy of such a value.
+/// The rest is two thirds of the value, but never less than a smaller value counts.
 constexpr std::size_t uncounted_bytes(std::size_t large_value_bytes) {
-  return large_value_bytes * 11 / 24;  // nine eighths less two thirds
+  constexpr std::size_t kMinCountedBytes = 768 + 768 / 8;
+  const std::size_t bytes = large_value_bytes + large_value_bytes / 8;
+  return bytes - std::min(bytes, std::max(kMinCountedBytes, large_value_bytes * 2 / 3));
 }
 inline std::size_t uncounted_bytes(const KeyValue& key) {
   return key.value_id() != 0 ? uncounted_bytes(key.value().size()) : 0;

@@ -237,8 +237,7 @@ class DemandEstimator {
                           bool has_lease) const {
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
     const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease, tables_);
-    // A value may always be replaced with one that is no larger, by any user. A small value can still count
-    // for more than the large value that it replaces.
+    // Any user can overwrite a value with one as large, so the comparison leaves out the user's name.
     const bool is_larger =
         old == nullptr || config::memory_bytes(key_bytes, value_bytes, has_lease) >
                               config::memory_bytes(key_bytes, old->value().size(), bool(old->lease()));

@@ -243,8 +243,13 @@ std::unique_ptr<MemberClients::PassedCall> MemberClients::send(const Target& to,
                                                                std::optional<Duration> within,
                                                                Callback<void(ForwardResult)> done) {
   auto call = std::make_unique<PassedCall>(*this, to, request, within, std::move(done));
+  // A new member does not know the cluster's level yet, and the client port would not see the credentials.
+  const auto has_credentials = [&caller = options.caller] {
+    return caller && !(caller->token_hash.empty() && caller->user.empty() && caller->names.empty());
+  };
   const bool all_take_calls =
-      calls_ != nullptr && node_.machine().feature_level() >= state::level::kSecondRelease;
+      calls_ != nullptr && (node_.machine().feature_level() >= state::level::kSecondRelease ||
+                            (has_credentials() && !node_.freshness().has_caught_up));
   if (all_take_calls && calls_->can_call(to.id)) {
     call->send_to_member(request, options);
   } else if (all_take_calls && !std::holds_alternative<OwnStatus>(request)) {

@@ -348,6 +348,8 @@ void WatchStream::send_changes(const Watched& watched, const std::shared_ptr<Key
 }
 
 void WatchStream::watch_ended(std::int64_t id, const Error& why) {
+  // etcd's clients resume a broken stream on another member, but give up a canceled watch.
+  if (why.code == Errc::kUnavailable) return end({Code::kUnavailable, why.message});
   pb::WatchResponse ended = response(id, {});
   ended.set_canceled(true);
   if (why.code == Errc::kCompacted) {

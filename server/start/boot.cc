@@ -139,6 +139,9 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
   if (auto usable = disk.directory->check_usable(); !usable) return fail(usable.error());
   if (options.vacuum) {
     auto vacuumed = storage::vacuum(*disk.directory, state::table_descriptions(), logging);
+    if (!vacuumed && vacuumed.error().code == Errc::kCorrupt)
+      return fail(Errc::kCorrupt,
+                  "--vacuum needs intact files, so start without it: " + vacuumed.error().message);
     if (!vacuumed) return fail(vacuumed.error());
   }
 
@@ -211,6 +214,10 @@ Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, st
   initial.machine = std::make_unique<state::Machine>();
   const Result<void> opened = open_checkpoint(disk, checkpoint_options, log.checkpoint_file);
   auto stands = opened ? load_machine(*disk.checkpoint, *initial.machine) : fail(opened.error());
+  if (stands && !stands->applied && log.base_index) {
+    stands = fail(Errc::kCorrupt, "the checkpoint \"" + disk.directory->checkpoint(log.checkpoint_file).path +
+                                      "\" is missing or empty. " + storage::kReplaceMember);
+  }
   if (!stands) {
     // A file that belongs elsewhere is not damaged, and its error has other advice.
     const bool is_damaged = stands.error().code == Errc::kCorrupt &&

@@ -53,9 +53,10 @@ using FatalHandler = std::function<void(const std::string& message)>;
 /// What to do about a damaged file. Starting again with an empty directory is not it: a member that forgot
 /// its votes and entries must not come back under the same id.
 inline constexpr const char* kReplaceMember =
-    "Keep a copy of the data directory, remove this member from the cluster (holdfast member remove NAME), "
-    "add it again (holdfast member add), and start it with --join ENDPOINT --rejoin. It then receives the "
-    "state from the other members";
+    "On a single node, follow \"A file is damaged\" in the runbook before you restart. If a member of a "
+    "cluster does not repair itself, keep a copy of the data directory, remove this member from the cluster "
+    "(holdfast member remove NAME), add it again (holdfast member add), and start it with --join ENDPOINT "
+    "--rejoin. It then receives the state from the other members";
 
 /// Runs a completion on the loop. Thread: any.
 using Poster = std::function<void(Callback<void()>)>;

@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import http.client
+import json
 import random
 import re
 import signal
@@ -12,6 +13,7 @@ import bulk
 from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, STABLE_LEADER, Cluster, eventually
 from faults import Faulty
 from load import Load, stored
+from with_users import request
 
 PAGE = 4096
 
@@ -102,6 +104,20 @@ class LargeValues(unittest.TestCase):
             restart(cluster, signal.SIGKILL)
             self.assertEqual(cluster.ok("get", "size")["entries"][0]["value"], "large" * 2000)
 
+    def test_an_etcd_watch_of_damaged_history_ends_so_that_its_client_resumes_elsewhere(self):
+        with Cluster() as cluster:
+            cluster.await_log("n1", AT_NEWEST_LEVEL)
+            old = cluster.ok("put", "color", "vermilion" * 2000)["revision"]
+            cluster.ok("put", "color", "blue")
+            cluster.ok("get", "color", endpoints=cluster.endpoint("n1"))
+            cluster.kill("n1", signal.SIGTERM)
+            zero_page(cluster.dir / "n1" / "state.db", b"vermilion")
+            restart(cluster)
+            watch = {"create_request": {"key": "Y29sb3I=", "start_revision": old}}
+            with request(cluster.endpoint("n1"), "/v3/watch", watch) as stream:
+                self.assertTrue(json.loads(stream.readline())["result"]["created"])
+                self.assertEqual(json.loads(stream.readline())["error"]["grpc_code"], 14)
+
     def test_a_damaged_leader_hands_over_and_repairs_itself_while_clients_write(self):
         with Cluster(options=STABLE_LEADER) as cluster:
             cluster.await_log("n1", AT_NEWEST_LEVEL)
@@ -164,6 +180,15 @@ class DamagedRows(unittest.TestCase):
                     cluster.await_log("n1", "event=reloading_state")
                     load.await_more()
                 self.check_repaired(cluster)
+
+    def test_a_member_whose_checkpoint_was_truncated_gets_a_snapshot(self):
+        with Cluster() as cluster:
+            cluster.await_log("n1", AT_NEWEST_LEVEL)
+            # The log must not reach back to its start.
+            bulk.post_all(cluster.endpoint("n1"), "config/put", ({"put": {"key": "filler", "value": "x"}} for _ in range(300)))
+            self.fill_and_stop(cluster).write_bytes(b"")
+            cluster.start("n1")
+            self.check_repaired(cluster)
 
     def test_a_member_without_its_state_serves_no_client_and_keeps_the_damaged_file(self):
         with Cluster() as cluster:

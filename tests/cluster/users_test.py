@@ -1,5 +1,6 @@
 """Users on whole clusters: how a cluster that serves gets them, what they survive, certificates, and guessed passwords."""
 import concurrent.futures
+import contextlib
 import pathlib
 import re
 import signal
@@ -7,7 +8,7 @@ import subprocess
 import time
 import unittest
 
-from cluster import FIXED_LEADER, eventually, free_ports
+from cluster import FIXED_LEADER, PATIENCE, eventually, free_ports
 from with_users import WithUsers, basic, bearer, needs_openssl, password_of, request
 
 SHOP = "read,write keys:shop/ services:shop- locks:shop/"
@@ -149,6 +150,23 @@ class Lasting(unittest.TestCase):
 
 
 @needs_openssl
+class Joining(unittest.TestCase):
+    def test_a_member_that_has_not_caught_up_never_rejects_a_valid_token(self):
+        with WithUsers(members=1) as cluster:
+            cluster.enable()
+            token = cluster.issue("root").read_text().strip()
+            cluster.add_name("n2")
+            cluster.ok("member", "add", "n2", cluster.peer("n2"), "--learner")
+            cluster.join("n2")
+            deadline = time.monotonic() + PATIENCE
+            while time.monotonic() < deadline:  # without a pause, so that the first request precedes the catch-up
+                with contextlib.suppress(OSError), request(cluster.endpoint("n2"), "/v3/kv/range", {"key": "YQ=="}, token) as answer:
+                    self.assertIn(answer.status, (200, 503), answer.read())
+                    if answer.status == 200:
+                        return
+            self.fail("the new member serves no read")
+
+
 class Certificates(unittest.TestCase):
     def test_a_certificate_stands_for_a_user_by_its_common_name_or_a_listed_one(self):
         with WithUsers(tls=True) as cluster:

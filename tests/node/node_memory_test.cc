@@ -271,14 +271,14 @@ TEST_CASE_METHOD(Leader, "a burst of writes cannot overshoot the memory quota") 
   CHECK(percent_used() <= 100);
 }
 
-TEST_CASE_METHOD(Leader, "a large value counts two thirds, and can shrink at full memory") {
-  const std::uint64_t before = node.memory().use.keys;
-  REQUIRE(propose(put_of("large", 30'000)));
-  CHECK((node.memory().use.keys - before) / 1000 == 20);
-  REQUIRE(propose(put_of("edge", config::ConfigTable::kLargeValueBytes)));
-  fill_with_keys();
-  CHECK(propose(put_of("edge", config::ConfigTable::kLargeValueBytes - 1)));
-  CHECK(is_rejected(put_of("edge", config::ConfigTable::kLargeValueBytes)));
+TEST_CASE_METHOD(Leader, "a large value counts two thirds, but never less than a smaller value") {
+  std::uint64_t before = 0;
+  for (const std::size_t bytes : {700, 767, 768, 769, 1000, 1296, 1400, 30'000}) {
+    REQUIRE(propose(put_of("key", bytes)));
+    CHECK(node.memory().use.keys >= before);
+    before = node.memory().use.keys;
+  }
+  CHECK(before / 1000 == 20);
 }
 
 TEST_CASE_METHOD(Leader, "one large value cannot take the memory that is reserved for leases") {
