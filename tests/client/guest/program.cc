@@ -25,7 +25,14 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr auto kPatience = 15s;
-[[maybe_unused]] constexpr int kSkipped = 77;
+constexpr int kSkipped = 77;
+#if defined(__SANITIZE_ADDRESS__)
+constexpr bool kHasAddressSanitizer = true;
+#elif defined(__has_feature)
+constexpr bool kHasAddressSanitizer = __has_feature(address_sanitizer);
+#else
+constexpr bool kHasAddressSanitizer = false;
+#endif
 
 // As long as the program: exit() destroys them.
 std::optional<Client> global_client;
@@ -99,9 +106,8 @@ void use_in_child(const Options& options) {
 }
 
 int fork_child(const Options& options) {
-#ifdef __SANITIZE_ADDRESS__
-  return kSkipped;  // fork() can copy a held lock of ASan's allocator, which deadlocks the child
-#endif
+  // fork() can copy a held lock of ASan's allocator, which deadlocks the child.
+  if (kHasAddressSanitizer) return kSkipped;
   take_global_lock(options);
   auto watch = global_client->watch("key");
   expect(watch.has_value(), "the watch did not begin");
@@ -141,9 +147,8 @@ int use_missing_value(const Options& options) {
 }
 
 int run_out_of_descriptors(const Options& options) {
-#ifdef __SANITIZE_ADDRESS__
-  return kSkipped;  // UBSan needs a pipe to inspect an object, and reports a false error without one
-#endif
+  // UBSan needs a pipe to inspect an object, and reports a false error without one.
+  if (kHasAddressSanitizer) return kSkipped;
   Client client(options);
   Options hasty = options;
   hasty.call_timeout = 200ms;
