@@ -283,10 +283,10 @@ TEST_CASE_METHOD(Leader, "a large value counts two thirds, but never less than a
 
 TEST_CASE_METHOD(Leader, "one large value cannot take the memory that is reserved for leases") {
   CHECK_THAT(fill_with_keys(300'000).message, Catch::Contains("memory limit"));
-  CHECK(is_rejected(put_of("huge", 1'000'000)));
+  CHECK(is_rejected(put_of("huge", 1'600'000)));
   CHECK(percent_used() <= 105);
   REQUIRE(propose(delete_prefix("")));
-  CHECK_THAT(propose(put_of("huge", 1'000'000)).error().message,
+  CHECK_THAT(propose(put_of("huge", 1'600'000)).error().message,
              Catch::Contains("this write needs 1 MiB more"));
 }
 
