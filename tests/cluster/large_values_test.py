@@ -42,6 +42,18 @@ def zero_page(path, text):
         file.write(bytes(PAGE))
 
 
+def damage_replaced_value(cluster):
+    """Returns the revision of the value, which is damaged only on n1."""
+    cluster.await_log("n1", AT_NEWEST_LEVEL)
+    old = cluster.ok("put", "color", "vermilion" * 2000)["revision"]
+    cluster.ok("put", "color", "blue")
+    cluster.ok("get", "color", endpoints=cluster.endpoint("n1"))
+    cluster.kill("n1", signal.SIGTERM)
+    zero_page(cluster.dir / "n1" / "state.db", b"vermilion")
+    restart(cluster)
+    return old
+
+
 class LargeValues(unittest.TestCase):
     def test_values_of_an_older_level_migrate_although_the_member_is_killed_halfway(self):
         values = {f"key/{number:05}": random.randbytes(500).hex() for number in range(12_000)}
@@ -106,13 +118,7 @@ class LargeValues(unittest.TestCase):
 
     def test_an_etcd_watch_of_damaged_history_ends_so_that_its_client_resumes_elsewhere(self):
         with Cluster() as cluster:
-            cluster.await_log("n1", AT_NEWEST_LEVEL)
-            old = cluster.ok("put", "color", "vermilion" * 2000)["revision"]
-            cluster.ok("put", "color", "blue")
-            cluster.ok("get", "color", endpoints=cluster.endpoint("n1"))
-            cluster.kill("n1", signal.SIGTERM)
-            zero_page(cluster.dir / "n1" / "state.db", b"vermilion")
-            restart(cluster)
+            old = damage_replaced_value(cluster)
             watch = {"create_request": {"key": "Y29sb3I=", "start_revision": old}}
             with request(cluster.endpoint("n1"), "/v3/watch", watch) as stream:
                 self.assertTrue(json.loads(stream.readline())["result"]["created"])
@@ -120,13 +126,7 @@ class LargeValues(unittest.TestCase):
 
     def test_a_damaged_leader_hands_over_and_repairs_itself_while_clients_write(self):
         with Cluster(options=STABLE_LEADER) as cluster:
-            cluster.await_log("n1", AT_NEWEST_LEVEL)
-            old = cluster.ok("put", "color", "vermilion" * 2000)["revision"]
-            cluster.ok("put", "color", "blue")
-            cluster.ok("get", "color", endpoints=cluster.endpoint("n1"))
-            cluster.kill("n1", signal.SIGTERM)
-            zero_page(cluster.dir / "n1" / "state.db", b"vermilion")
-            restart(cluster)
+            old = damage_replaced_value(cluster)
             eventually(lambda: cluster.run("leader", "transfer", "n1").status == 0, "n1 leads")
 
             def read_old():
