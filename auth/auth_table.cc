@@ -138,6 +138,7 @@ Result<void> AuthTable::change_user(const Change& change, UserId by) {
     }
   }
   if (ends_tokens) end_tokens_if([id](const AccessToken& token) { return token.user == id; });
+  if (change.action == Action::kRemoveUser) revocations_.erase(id);
   return {};
 }
 
@@ -279,7 +280,23 @@ Result<void> AuthTable::revoke_token(const std::string& user, std::string_view i
               "user " + user + " has no token with that ID; \"holdfast user tokens USER\" lists the IDs");
 }
 
+void AuthTable::record_revocation(UserId user, const std::string& id) {
+  ++revision_;
+  if (id.empty()) return revocations_.put(user, {revision_});
+  const Revocations* const earlier = revocations_.find(user);
+  Revocations next = earlier != nullptr ? *earlier : Revocations();
+  next.add({id, revision_});
+  revocations_.put(user, std::move(next));
+}
+
+std::size_t AuthTable::logins_of(UserId user) const {
+  const auto found = logins_.find(user);
+  return found == logins_.end() ? 0 : found->second;
+}
+
 void AuthTable::end_lease(LeaseId lease) {
+  const auto login = login_users_.extract(lease);
+  if (!login.empty() && --logins_.at(login.mapped()) == 0) logins_.erase(login.mapped());
   if (const auto found = by_lease_.find(lease); found != by_lease_.end()) end_token(found->second);
 }
 
@@ -331,6 +348,7 @@ void AuthTable::load(const std::string& hash, const AccessToken& token) {
   tokens_[hash] = token;
   if (token.lease) {
     by_lease_[token.lease] = hash;
+    if (login_users_.emplace(token.lease, token.user).second) ++logins_[token.user];
   } else {
     by_expiry_.emplace(token.ends, hash);
   }

@@ -10,11 +10,13 @@
 #include <vector>
 
 #include "auth/permission_index.h"
+#include "auth/revocations.h"
 #include "base/changed_rows.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/right.h"
 #include "base/time.h"
+#include "base/tracked_table.h"
 
 /// Users, their roles, the rights of these, and the tokens that stand for users.
 namespace holdfast::auth {
@@ -93,6 +95,9 @@ class AuthTable {
   void end_token(const std::string& hash);
   /// `id`: token_id(). Errors: kUserNotFound; kNotGranted, if the user has no such token.
   Result<void> revoke_token(const std::string& user, std::string_view id);
+  /// Records an explicit revocation of the token `id`, or of all tokens if `id` is empty. Raises revision(),
+  /// so that open watches are checked again. Requires: the user exists.
+  void record_revocation(UserId user, const std::string& id);
   void end_lease(LeaseId lease);
   void forget_ended_tokens(WallTime now);
   /// The wall time goes back from `wrong` to `right`. Shortens the tokens that were issued at a wrong time,
@@ -100,13 +105,19 @@ class AuthTable {
   void correct_time(WallTime wrong, WallTime right, ClusterTime now);
 
   Mode mode() const { return mode_; }
-  /// Grows with every Change.
+  /// Grows with every Change and every recorded revocation.
   std::uint64_t revision() const { return revision_; }
   const Users& users() const { return users_; }
   const UsersByName& users_by_name() const { return by_name_; }
   const PermissionIndex& permissions() const { return permissions_; }
   const Roles& roles() const { return roles_; }
   const Tokens& tokens() const { return tokens_; }
+  const TrackedTable<UserId, Revocations>& revocations() const { return revocations_; }
+  TrackedTable<UserId, Revocations>& revocations() { return revocations_; }
+  /// The number of logins of each user. A login that was revoked counts until its lease ends, but not after a
+  /// restart, so the numbers must not influence the replicated state.
+  const std::map<UserId, std::size_t>& logins() const { return logins_; }
+  std::size_t logins_of(UserId user) const;
   /// The estimated memory of the users, roles and tokens.
   std::size_t memory_bytes() const;
   /// Null: there is none.
@@ -136,7 +147,8 @@ class AuthTable {
   };
   Changes& changes() { return changes_; }
   std::size_t pending() const {
-    return changes_.users.pending() + changes_.roles.pending() + changes_.tokens.pending();
+    return changes_.users.pending() + changes_.roles.pending() + changes_.tokens.pending() +
+           revocations_.pending();
   }
 
  private:
@@ -162,6 +174,9 @@ class AuthTable {
   std::map<std::string, UserId, std::less<>> by_certificate_;
   std::map<LeaseId, std::string> by_lease_;
   std::set<std::pair<WallTime, std::string>> by_expiry_;  // tokens without a lease
+  std::map<LeaseId, UserId> login_users_;
+  std::map<UserId, std::size_t> logins_;
+  TrackedTable<UserId, Revocations> revocations_;
   PermissionIndex permissions_;
   Changes changes_;
   std::size_t user_and_role_bytes_ = 0;

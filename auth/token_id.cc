@@ -3,8 +3,6 @@
 #include <charconv>
 #include <cstdint>
 
-#include "base/text.h"
-
 namespace holdfast::auth {
 
 namespace {
@@ -14,8 +12,13 @@ constexpr std::size_t kIdBytes = 8;
 }  // namespace
 
 std::string token_id(std::string_view hash) {
-  std::string id;
-  for (const char byte : hash.substr(0, kIdBytes)) id += hex(static_cast<std::uint8_t>(byte), 2);
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  const std::string_view start = hash.substr(0, kIdBytes);
+  std::string id(2 * start.size(), '0');
+  for (std::size_t i = 0; i < start.size(); ++i) {
+    id[2 * i] = kDigits[static_cast<std::uint8_t>(start[i]) / 16];
+    id[2 * i + 1] = kDigits[static_cast<std::uint8_t>(start[i]) % 16];
+  }
   return id;
 }
 

@@ -60,4 +60,10 @@ using Durations = Distribution<5, 24>;
 /// From 1 ms to 19 hours: what people and programs keep.
 using LongDurations = Distribution<10, 36, 2>;
 
+/// The bytes that a connection has carried, without those that encryption adds. Thread: the connection's.
+struct ByteCounts {
+  std::uint64_t received = 0;
+  std::uint64_t sent = 0;
+};
+
 }  // namespace holdfast

@@ -75,6 +75,7 @@ enum class Reason : std::uint8_t {
   kNone,
   kSessionExpired,   ///< with kLeaseNotFound: the missing lease is the call's session
   kAlreadyReleased,  ///< with kNotHolder: a release has ended the hold of this token
+  kQuotaExceeded,    ///< with kDiskFull: a named quota rejected the write
 };
 
 struct Error {

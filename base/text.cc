@@ -252,6 +252,16 @@ std::optional<milliseconds> parse_duration_or_seconds(std::string_view text) {
   return parse_duration(std::string(text) + (is_number ? "s" : ""));
 }
 
+std::string size_text(std::uint64_t bytes) {
+  if (bytes < 1024) return std::to_string(bytes) + " B";
+  const bool is_small = bytes < std::uint64_t{1} << 20;
+  const std::uint64_t unit = is_small ? 1024 : std::uint64_t{1} << 20;
+  const std::uint64_t tenth = bytes % unit * 10 / unit;
+  const bool is_whole = bytes / unit >= 10 || tenth == 0;
+  return std::to_string(bytes / unit) + (is_whole ? "" : "." + std::to_string(tenth)) +
+         (is_small ? " KiB" : " MiB");
+}
+
 std::string duration_text(milliseconds duration) {
   for (const auto& [name, factor] : kUnits) {
     const bool is_exact = duration.count() != 0 && duration.count() % factor == 0;

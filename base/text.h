@@ -51,4 +51,7 @@ std::optional<milliseconds> parse_duration_or_seconds(std::string_view text);
 /// As short as it can be said exactly, in the same form.
 std::string duration_text(milliseconds duration);
 
+/// A size for a message, rounded down: "512 B", "1.5 KiB", "307 MiB".
+std::string size_text(std::uint64_t bytes);
+
 }  // namespace holdfast

@@ -198,14 +198,14 @@ void ConfigTable::redo(const Change& change) {
 }
 
 void ConfigTable::add_live(const KeyValue& key) {
-  key_bytes_ += memory_bytes(key);
+  meter_.add(key.key(), memory_bytes(key));
   uncounted_bytes_ += uncounted_bytes(key);
   if (is_unmigrated(key)) ++unmigrated_;
   if (key.has_extras()) index_holder(key, true);
 }
 
 void ConfigTable::remove_live(const KeyValue& key) {
-  key_bytes_ -= memory_bytes(key);
+  meter_.remove(key.key(), memory_bytes(key));
   uncounted_bytes_ -= uncounted_bytes(key);
   if (is_unmigrated(key)) --unmigrated_;
   if (key.has_extras()) index_holder(key, false);

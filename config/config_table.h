@@ -11,6 +11,7 @@
 
 #include "base/blob.h"
 #include "base/ids.h"
+#include "base/memory_meter.h"
 #include "base/result.h"
 #include "config/key_value.h"
 #include "config/rows.h"
@@ -99,7 +100,9 @@ class ConfigTable {
   /// The same for the keys that a session holds: KeyValue::Extras::holder.
   const std::set<std::string, std::less<>>* held_by(LeaseId session) const;
   /// The estimated memory of the live keys.
-  std::size_t key_memory_bytes() const { return key_bytes_; }
+  std::size_t key_memory_bytes() const { return meter_.total(); }
+  const MemoryMeter& meter() const { return meter_; }
+  MemoryMeter& meter() { return meter_; }
   /// What that estimate leaves out: see uncounted_bytes().
   std::size_t uncounted_memory_bytes() const { return uncounted_bytes_; }
   /// The estimated memory that compaction can free: the rows of deleted keys and the index of past changes.
@@ -192,7 +195,7 @@ class ConfigTable {
   std::map<LeaseId, std::set<std::string, std::less<>>> by_holder_;
   StaleRowTracker stale_rows_;
   std::size_t redone_ = 0;  // changes, when it was loaded
-  std::size_t key_bytes_ = 0;
+  MemoryMeter meter_;       // of the live keys
   std::size_t uncounted_bytes_ = 0;
   std::size_t history_bytes_ = 0;
   ValueId last_value_id_ = 0;

@@ -6,6 +6,7 @@ void LeaseTable::grant(LeaseId id, milliseconds ttl, bool chosen, UserId owner) 
   changes_.touch(id, nullptr);
   const bool inserted = leases_.emplace(id, Lease{id, ttl, false, chosen, owner}).second;
   INVARIANT(inserted, "two leases with one id would share their attachments");
+  ++by_owner_[owner].like(ttl);
 }
 
 bool LeaseTable::is_live(LeaseId id) const {
@@ -46,6 +47,9 @@ void LeaseTable::remove(LeaseId id) {
   INVARIANT(found != leases_.end() && found->second.ending,
             "a live lease would vanish under what is attached to it");
   changes_.touch_erased(id, found->second);
+  const auto counts = by_owner_.find(found->second.owner);
+  --counts->second.like(found->second.ttl);
+  if (counts->second.total() == 0) by_owner_.erase(counts);
   leases_.erase(found);
   ending_.erase(id);
 }
@@ -55,9 +59,14 @@ const Lease* LeaseTable::find(LeaseId id) const {
   return found == leases_.end() ? nullptr : &found->second;
 }
 
+LeaseCounts LeaseTable::counts_of(UserId owner) const {
+  const auto found = by_owner_.find(owner);
+  return found == by_owner_.end() ? LeaseCounts() : found->second;
+}
+
 void LeaseTable::load(Lease lease) {
   if (lease.ending) ending_.insert(lease.id);
-  leases_.insert_or_assign(lease.id, lease);
+  if (leases_.emplace(lease.id, lease).second) ++by_owner_[lease.owner].like(lease.ttl);
 }
 
 }  // namespace holdfast::lease

@@ -24,6 +24,19 @@ constexpr UserId kOfLogin{UINT64_MAX};
 /// The estimated memory of a lease, including the leader's timer. See state/memory_use.h.
 constexpr std::size_t kLeaseMemoryBytes = 300;
 
+/// A write session is an ordinary lease, so only a short TTL distinguishes it. The library asks for 30 s.
+constexpr milliseconds kMaxSessionTtl = std::chrono::seconds(30);
+
+/// Numbers of leases. Short leases are counted separately, so that a leak of long leases cannot block the
+/// write sessions and locks of the same account.
+struct LeaseCounts {
+  std::size_t short_lived = 0;
+  std::size_t long_lived = 0;
+
+  std::size_t& like(milliseconds ttl) { return ttl <= kMaxSessionTtl ? short_lived : long_lived; }
+  std::size_t total() const { return short_lived + long_lived; }
+};
+
 struct Lease {
   LeaseId id;
   milliseconds ttl{0};
@@ -65,6 +78,9 @@ class LeaseTable {
   /// Returns: null if unknown. The pointer is valid until the next change.
   const Lease* find(LeaseId id) const;
   const Table& all() const { return leases_; }
+  /// Has no entry for an owner without leases.
+  const std::map<UserId, LeaseCounts>& by_owner() const { return by_owner_; }
+  LeaseCounts counts_of(UserId owner) const;
   /// Leases whose attachments are still to be removed, in order of id.
   std::vector<LeaseId> ending() const { return {ending_.begin(), ending_.end()}; }
 
@@ -76,6 +92,7 @@ class LeaseTable {
  private:
   Table leases_;
   std::set<LeaseId> ending_;
+  std::map<UserId, LeaseCounts> by_owner_;
   ChangedRows<LeaseId, Lease> changes_;
 };
 

@@ -40,6 +40,7 @@ struct Terms {
   std::vector<LeaseId> inside = {};
   /// The place stays taken for this long after Holder::since, even if the claim ends earlier.
   milliseconds at_least{0};
+  milliseconds keep{0};  ///< of a waiter: how long the record of its run is kept; zero: Runs::kKept
   friend bool operator==(const Terms&, const Terms&) = default;
 };
 

@@ -28,6 +28,14 @@ std::size_t memory_bytes(std::string_view lock, const Waiter& waiter) {
   return claim_bytes(lock, waiter.owner, waiter.terms);
 }
 
+std::size_t memory_bytes(std::string_view name, const Lock& lock) {
+  std::size_t bytes = 0;
+  for (const auto& [token, holder] : lock.holders) bytes += memory_bytes(name, holder);
+  for (const auto& [token, holder] : lock.lost) bytes += memory_bytes(name, holder);
+  for (const auto& [ticket, waiter] : lock.queue.waiters()) bytes += memory_bytes(name, waiter);
+  return bytes;
+}
+
 std::size_t memory_bytes(const RunKey& key, const Run& run) {
   return kRunBytes + 2 * (key.first.size() + key.second.size()) + run.owner.size();
 }

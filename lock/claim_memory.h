@@ -16,6 +16,8 @@ constexpr std::size_t kLockMemoryBytes = 450;
 
 std::size_t memory_bytes(std::string_view lock, const Holder& holder);
 std::size_t memory_bytes(std::string_view lock, const Waiter& waiter);
+/// All claims on the lock.
+std::size_t memory_bytes(std::string_view name, const Lock& lock);
 std::size_t memory_bytes(const RunKey& key, const Run& run);
 std::size_t memory_bytes(const PastHolder& holder);
 /// What a new claim adds if none of its locks exists.

@@ -43,7 +43,10 @@ Waiter waiter_of(const Acquire& acquire, const std::string& lock, Ticket ticket,
                 acquire.terms,
                 !acquire.also.empty(),
                 moment.wall};
-  if (lock != acquire.lock) waiter.terms.once.clear();
+  if (lock != acquire.lock) {
+    waiter.terms.once.clear();
+    waiter.terms.keep = {};
+  }
   return waiter;
 }
 
@@ -340,7 +343,9 @@ void LockTable::grant(const std::string& lock, Waiter waiter, Token token, const
                       std::vector<Change>& changes) {
   changes.push_back(change_of_waiter(ChangeType::kGranted, lock, waiter, moment));
   changes.back().token = token;
-  if (!waiter.terms.once.empty()) runs_.add({lock, waiter.terms.once}, {waiter.owner, moment.now});
+  if (!waiter.terms.once.empty())
+    runs_.add({lock, waiter.terms.once}, {waiter.owner, moment.now, waiter.terms.keep});
+  waiter.terms.keep = {};
   waiter.terms.around = {};
   waiter.terms.inside = {};
   holder_changes_.touch({token, lock}, nullptr);

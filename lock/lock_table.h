@@ -13,6 +13,7 @@
 
 #include "base/changed_rows.h"
 #include "base/ids.h"
+#include "base/memory_meter.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "lock/change.h"
@@ -126,6 +127,8 @@ class LockTable {
   const PastHolders& past() const { return past_; }
   /// The estimated memory of the locks and their claims, without runs and past holders.
   std::size_t memory_bytes() const;
+  const MemoryMeter& meter() const { return meter_; }
+  MemoryMeter& meter() { return meter_; }
 
   // One row for a claim at a lock; see base/changed_rows.h.
   void load_holder(const std::string& lock, Holder holder);
@@ -200,7 +203,7 @@ class LockTable {
   ClaimGroups groups_;
   std::size_t held_ = 0;
   std::size_t waiters_ = 0;
-  std::size_t claim_bytes_ = 0;
+  MemoryMeter meter_;  // of the claims
 };
 
 }  // namespace holdfast::lock

@@ -141,11 +141,11 @@ const Holder& LockTable::update_holder(const std::string& lock, Token token,
                                        const std::function<void(Holder&)>& change) {
   Holder& holder = locks_.at(lock).holders.at(token);
   holder_changes_.touch({token, lock}, &holder);
-  claim_bytes_ -= lock::memory_bytes(lock, holder);
+  meter_.remove(lock, lock::memory_bytes(lock, holder));
   groups_.remove(holder);
   change(holder);
   groups_.add(holder);
-  claim_bytes_ += lock::memory_bytes(lock, holder);
+  meter_.add(lock, lock::memory_bytes(lock, holder));
   return holder;
 }
 

@@ -37,7 +37,7 @@ const LockTable::Claims* LockTable::attached_to(LeaseId lease) const {
   return found == by_lease_.end() ? nullptr : &found->second;
 }
 
-std::size_t LockTable::memory_bytes() const { return locks_.size() * kLockMemoryBytes + claim_bytes_; }
+std::size_t LockTable::memory_bytes() const { return locks_.size() * kLockMemoryBytes + meter_.total(); }
 
 bool LockTable::is_evicted(LeaseId lease) const {
   const Claims* const claims = attached_to(lease);
@@ -105,7 +105,7 @@ void LockTable::forget_claim(const std::string& lock, LeaseId lease) {
 void LockTable::load_holder(const std::string& name, Holder holder) {
   const Token token = holder.token;
   Lock& lock = locks_[name];
-  claim_bytes_ += lock::memory_bytes(name, holder);
+  meter_.add(name, lock::memory_bytes(name, holder));
   if (holder.terms.permits != 0) ++lock.permit_numbers[holder.terms.permits];
   if (!holder.lease) {
     deadlines_.emplace(deadline_of(holder), name, Claim{true, token.value()});
@@ -125,7 +125,7 @@ Holder LockTable::unload_holder(const std::string& name, Token token) {
   if (row.empty()) row = lock.lost.extract(token);
   INVARIANT(!row.empty(), "a token was released that holds nothing");
   Holder& holder = row.mapped();
-  claim_bytes_ -= lock::memory_bytes(name, holder);
+  meter_.remove(name, lock::memory_bytes(name, holder));
   const std::uint32_t permits = holder.terms.permits;
   if (permits != 0 && --lock.permit_numbers.at(permits) == 0) lock.permit_numbers.erase(permits);
   if (holder.lease) {
@@ -147,14 +147,14 @@ void LockTable::load_waiter(const std::string& name, Waiter waiter) {
 }
 
 void LockTable::index_waiter(const std::string& lock, const Waiter& waiter) {
-  claim_bytes_ += lock::memory_bytes(lock, waiter);
+  meter_.add(lock, lock::memory_bytes(lock, waiter));
   if (waiter.deadline) deadlines_.emplace(*waiter.deadline, lock, Claim{false, waiter.ticket});
   waits_.add(lock, waiter);
   groups_.add(waiter);
 }
 
 void LockTable::unindex_waiter(const std::string& lock, const Waiter& waiter) {
-  claim_bytes_ -= lock::memory_bytes(lock, waiter);
+  meter_.remove(lock, lock::memory_bytes(lock, waiter));
   if (waiter.deadline) deadlines_.erase({*waiter.deadline, lock, Claim{false, waiter.ticket}});
   waits_.remove(lock, waiter);
   groups_.remove(waiter);

@@ -1,5 +1,6 @@
 #include "lock/runs.h"
 
+#include "lock/claim.h"
 #include "lock/claim_memory.h"
 
 namespace holdfast::lock {
@@ -10,30 +11,46 @@ constexpr int kForgottenAtOnce = 16;
 
 }  // namespace
 
+ClusterTime Run::expires() const {
+  return later(granted, keep > milliseconds(0) ? keep : milliseconds(Runs::kKept));
+}
+
 const Run* Runs::find(const std::string& lock, const std::string& name, ClusterTime now) const {
   if (name.empty()) return nullptr;
   const auto run = runs_.find(RunKey(lock, name));
-  return run != runs_.end() && now - run->second.granted < kKept ? &run->second : nullptr;
+  return run != runs_.end() && now < run->second.expires() ? &run->second : nullptr;
 }
 
 void Runs::add(const RunKey& key, const Run& run) {
   if (const auto earlier = runs_.find(key); earlier != runs_.end()) forget(earlier);
   for (int i = 0; i < kForgottenAtOnce && has_expired(run.granted); ++i)
-    forget(runs_.find(by_age_.begin()->second));
+    forget(runs_.find(by_expiry_.begin()->second));
   changes_.touch(key, nullptr);
   load(key, run);
 }
 
+std::size_t Runs::forget(const std::string& prefix, ClusterTime granted_until, std::size_t most) {
+  std::size_t count = 0;
+  for (auto next = runs_.lower_bound(RunKey(prefix, ""));
+       next != runs_.end() && next->first.first.starts_with(prefix) && count < most;) {
+    const auto run = next++;
+    if (run->second.granted > granted_until) continue;
+    forget(run);
+    ++count;
+  }
+  return count;
+}
+
 void Runs::load(const RunKey& key, const Run& run) {
   if (!runs_.emplace(key, run).second) return;
-  by_age_.emplace(run.granted, key);
-  memory_bytes_ += lock::memory_bytes(key, run);
+  by_expiry_.emplace(run.expires(), key);
+  meter_.add(key.first, lock::memory_bytes(key, run));
 }
 
 void Runs::forget(Table::iterator run) {
   changes_.touch_erased(run->first, run->second);
-  by_age_.erase({run->second.granted, run->first});
-  memory_bytes_ -= lock::memory_bytes(run->first, run->second);
+  by_expiry_.erase({run->second.expires(), run->first});
+  meter_.remove(run->first.first, lock::memory_bytes(run->first, run->second));
   runs_.erase(run);
 }
 

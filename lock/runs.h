@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/changed_rows.h"
+#include "base/memory_meter.h"
 #include "base/result.h"
 #include "base/time.h"
 
@@ -18,6 +19,9 @@ using RunKey = std::pair<std::string, std::string>;
 struct Run {
   std::string owner;  ///< of the claim that was granted
   ClusterTime granted{0};
+  milliseconds keep{0};  ///< zero: Runs::kKept
+
+  ClusterTime expires() const;
   friend bool operator==(const Run&, const Run&) = default;
 };
 
@@ -27,16 +31,20 @@ class Runs {
   using Table = std::map<RunKey, Run, std::less<>>;
   static constexpr std::chrono::days kKept{30};
 
-  /// Returns: null if that run was not made within kKept.
+  /// Returns: null if that run was not granted, or its record has expired.
   const Run* find(const std::string& lock, const std::string& name, ClusterTime now) const;
   /// Also forgets a few that are too old: more than it adds.
   void add(const RunKey& key, const Run& run);
+  /// Forgets up to `most` runs that were granted at `granted_until` or earlier, of the locks with this
+  /// prefix. Returns: their number.
+  std::size_t forget(const std::string& prefix, ClusterTime granted_until, std::size_t most);
+
   const Table& all() const { return runs_; }
   /// Whether the next add() forgets a run.
-  bool has_expired(ClusterTime now) const {
-    return !by_age_.empty() && now - by_age_.begin()->first >= kKept;
-  }
-  std::size_t memory_bytes() const { return memory_bytes_; }
+  bool has_expired(ClusterTime now) const { return !by_expiry_.empty() && by_expiry_.begin()->first <= now; }
+  std::size_t memory_bytes() const { return meter_.total(); }
+  const MemoryMeter& meter() const { return meter_; }
+  MemoryMeter& meter() { return meter_; }
 
   // The checkpoint: see base/changed_rows.h.
   void load(const RunKey& key, const Run& run);
@@ -47,9 +55,9 @@ class Runs {
   void forget(Table::iterator run);
 
   Table runs_;
-  std::set<std::pair<ClusterTime, RunKey>> by_age_;
+  std::set<std::pair<ClusterTime, RunKey>> by_expiry_;
   ChangedRows<RunKey, Run> changes_;
-  std::size_t memory_bytes_ = 0;
+  MemoryMeter meter_;  // by lock
 };
 
 /// The refusal of a claim whose run `owner` has made: kLockHeld.

@@ -94,6 +94,7 @@ void ByteStream::State::read() {
 }
 
 void ByteStream::State::on_read(asio::error_code error, std::size_t bytes) {
+  socket_.count_received(bytes);
   // is_reading_ stays set during the call. If the handler resumes reading, the next read must not start yet:
   // it would overwrite the bytes that the handler is using, and its buffer may be replaced below.
   if (handler_ && !is_over_ && bytes > 0) handler_->received({incoming_.data(), bytes});
@@ -162,6 +163,7 @@ void ByteStream::State::write() {
     const std::size_t bytes = socket_.write_some(asio::const_buffer(rest), error);
     sent_ += bytes;
     written += bytes;
+    socket_.count_sent(bytes);
     if (error == asio::error::would_block || error == asio::error::try_again) {
       is_writing_ = true;
       outgoing_charge_.set(outgoing_.capacity());
@@ -180,6 +182,7 @@ void ByteStream::State::write() {
 }
 
 void ByteStream::State::on_written(asio::error_code error, std::size_t bytes) {
+  socket_.count_sent(bytes);
   is_writing_ = false;
   sent_ += bytes;
   if (!handler_) return abandon();

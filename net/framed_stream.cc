@@ -126,6 +126,7 @@ void FramedStream::State::read() {
 }
 
 void FramedStream::State::on_read(asio::error_code error, std::size_t bytes) {
+  socket_.count_received(bytes);
   reading_ = false;
   if (abandoned_ || failure_) {
     return;
@@ -203,6 +204,7 @@ void FramedStream::State::flush() {
     asio::error_code error;
     ++counters_.write_calls;
     const std::size_t bytes = socket_.write_some(queue_.gather(), error);
+    socket_.count_sent(bytes);
     if (error == asio::error::would_block || error == asio::error::try_again) {
       write_later();
     } else if (error) {
@@ -227,6 +229,7 @@ void FramedStream::State::write_later() {
 }
 
 void FramedStream::State::on_written(asio::error_code error, std::size_t bytes) {
+  socket_.count_sent(bytes);
   writing_ = false;
   if (abandoned_ && end_wanted_ && !failure_) {
     queue_.consumed(bytes);

@@ -33,6 +33,9 @@ class ServedConnection {
   virtual std::uint64_t received() const = 0;
   /// Is an answer being made, or on its way? What lasts until its client ends it, a watch, is none.
   virtual bool owes_answers() const = 0;
+  /// Whether a request is open, including a stream. Cap'n Proto's watches are objects, and do not count.
+  virtual bool has_open_requests() const { return owes_answers(); }
+
   /// The member is stopping: the client is told to go elsewhere, and what lasts ends.
   virtual void stop() {}
   /// Frees about `bytes` by rejecting partly received requests with an error that the client can retry.

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/counters.h"
 #include "base/endpoint.h"
 #include "base/time.h"
 #include "net/tls_stream.h"
@@ -19,6 +20,7 @@ class BufferAccount;
 struct BufferAccounts {
   std::shared_ptr<BufferAccount> requests;   ///< partly received requests
   std::shared_ptr<BufferAccount> responses;  ///< responses that the kernel has not accepted yet
+  std::shared_ptr<ByteCounts> bytes = {};    ///< owners: the socket, and its reporter
 };
 
 /// A connected byte stream, encrypted or not: what lies above reads and writes through these few calls only,
@@ -82,6 +84,13 @@ class Socket {
   /// Requires: no stream has been created for this socket yet.
   void set_accounts(BufferAccounts accounts) { accounts_ = std::move(accounts); }
   const BufferAccounts& accounts() const { return accounts_; }
+  /// The stream that uses this socket reports what it has read and written.
+  void count_received(std::size_t bytes) const {
+    if (accounts_.bytes) accounts_.bytes->received += bytes;
+  }
+  void count_sent(std::size_t bytes) const {
+    if (accounts_.bytes) accounts_.bytes->sent += bytes;
+  }
 
   Traffic traffic() const { return traffic_of(socket_->native_handle()); }
   asio::any_io_executor get_executor() { return socket_->get_executor(); }

@@ -6,81 +6,91 @@ namespace holdfast::node {
 
 namespace {
 
+/// A turn ends at the first of these limits. The number of connections also bounds the work that the tasks
+/// leave for later, such as writing to the sockets.
+struct TurnLimits {
+  Duration time;
+  int connections;
+};
+
 constexpr int kMaxTasksPerTurn = 64;
-constexpr std::size_t kMaxSharesPerWaitingOwner = 16;
-constexpr milliseconds kMaxTaskTimePerTurn{2};  // then no further task begins
+constexpr TurnLimits kLongTurn{milliseconds(2), kMaxTasksPerTurn};
+constexpr TurnLimits kShortTurn{std::chrono::microseconds(250), 8};
 
 }  // namespace
 
-void FairTaskQueue::add(Owner owner, std::size_t cost, Callback<void()> task) {
-  cost = std::max<std::size_t>(cost, 1);
-  Share& share = shares_[owner];
-  if (share.tasks.empty() && !share.is_served) {
-    turns_.emplace(std::max(share.end, work_time_) + cost, owner);
+void FairTaskQueue::add(const Owner& owner, std::size_t cost, Callback<void()> task) {
+  auto& account = accounts_.at(owner.account);
+  auto& connection = account.queue.at(owner.connection);
+  std::deque<Task>& tasks = connection.queue.tasks;
+  tasks.push_back({std::max<std::size_t>(cost, 1), std::move(task)});
+  connection.queue.client = owner.client;
+  if (tasks.size() == 1 && !connection.is_served) {
+    account.queue.offer(connection, tasks.front().cost);
+    accounts_.offer(account, account.queue.next().cost);
   }
-  share.tasks.push_back({cost, std::move(task)});
   resume();
 }
 
 void FairTaskQueue::resume() {
-  if (turns_.empty() || std::exchange(posted_, true)) return;
+  if (empty() || std::exchange(posted_, true)) return;
   executor_.post(lifetime_.guard([this] { run(); }));
 }
 
+bool FairTaskQueue::has_tasks(const Owner& owner) const {
+  const auto* const account = accounts_.find(owner.account);
+  const auto* const connection = account != nullptr ? account->queue.find(owner.connection) : nullptr;
+  return connection != nullptr && !connection->queue.tasks.empty();
+}
+
+std::size_t FairTaskQueue::owners() const {
+  std::size_t count = 0;
+  for (const auto& [id, account] : accounts_.entries()) count += account.queue.entries().size();
+  return count;
+}
+
 void FairTaskQueue::run() {
-  const Instant end = executor_.now() + kMaxTaskTimePerTurn;
-  int done = 0;
-  while (may_serve_next() && done < kMaxTasksPerTurn && (done == 0 || executor_.now() < end)) {
-    done += serve_next(kMaxTasksPerTurn - done);
+  Instant now = executor_.now();
+  const TurnLimits limits = now < short_turns_until_ ? kShortTurn : kLongTurn;
+  const Instant end = now + limits.time;
+  is_running_ = true;
+  for (int tasks = 0, connections = 0;
+       tasks < kMaxTasksPerTurn && connections < limits.connections && now < end && may_serve_next();
+       ++connections) {
+    const std::uint64_t client = accounts_.next().queue.next().queue.client;
+    tasks += serve_next(kMaxTasksPerTurn - tasks);
+    const Instant started = std::exchange(now, executor_.now());
+    if (report_) report_(client, now - started);
   }
-  forget_idle();
+  is_running_ = false;
+  for (Connections* const connections : served_) connections->forget_idle();
+  served_.clear();
+  accounts_.forget_idle();
   posted_ = false;
   if (may_serve_next()) resume();
 }
 
 int FairTaskQueue::serve_next(int most) {
-  const auto [end, owner] = *turns_.begin();
-  turns_.erase(turns_.begin());
-  Share& share = shares_.at(owner);
-  const std::size_t estimate = share.tasks.front().cost;
-  share.end = end - estimate;
-  work_time_ = std::max(work_time_, share.end);
-  share.is_served = true;  // the tasks may add to any share, this one too
+  // The tasks may add further tasks, also for this owner.
+  auto& account = accounts_.take();
+  Connections& connections = account.queue;
+  auto& connection = connections.take();
+  std::deque<Task>& tasks = connection.queue.tasks;
   int done = 0;
   std::size_t cost = 0;
-  for (; done < most && cost < at_a_time_ && !share.tasks.empty() && (done == 0 || may_begin(share));
+  for (; done < most && cost < at_a_time_ && !tasks.empty() &&
+         (done == 0 || !has_room_ || has_room_(tasks.front().cost));
        ++done) {
-    Task task = std::move(share.tasks.front());
-    share.tasks.pop_front();
+    Task task = std::move(tasks.front());
+    tasks.pop_front();
     charged_ = 0;
     task.run();
     cost += charged_ > 0 ? charged_ : task.cost;
   }
-  share.is_served = false;
-  share.end += cost;
-  if (!share.tasks.empty()) turns_.emplace(share.end + share.tasks.front().cost, owner);
-  // With more than the estimate, the clock would pass the waiting tasks, and new tasks would wait for them
-  // all.
-  advance_clock(std::min(cost, estimate));
+  connections.finish(connection, cost, tasks.empty() ? 0 : tasks.front().cost);
+  accounts_.finish(account, cost, connections.empty() ? 0 : connections.next().cost);
+  if (std::ranges::find(served_, &connections) == served_.end()) served_.push_back(&connections);
   return done;
-}
-
-/// Without this, a steady supply of new owners with cheap tasks would starve an expensive task.
-void FairTaskQueue::advance_clock(std::uint64_t cost) {
-  // Owners that were served recently count too, or the clock would pass the last tasks of a burst. Their
-  // number is capped, because they are forgotten only when the clock advances.
-  const std::size_t owners = std::min(shares_.size(), kMaxSharesPerWaitingOwner * (turns_.size() + 1));
-  undivided_ += cost;
-  work_time_ += undivided_ / owners;
-  undivided_ %= owners;
-}
-
-/// Owners come and go. One that has had its share already must not come back as a new one at once.
-void FairTaskQueue::forget_idle() {
-  if (shares_.size() < 2 * turns_.size() + kMaxTasksPerTurn) return;
-  std::erase_if(shares_, [this](const auto& entry) {
-    return entry.second.tasks.empty() && (turns_.empty() || entry.second.end <= work_time_);
-  });
 }
 
 }  // namespace holdfast::node

@@ -58,6 +58,7 @@ bool is_log_full(const Driver& driver, const Bounds& bounds) {
 std::vector<LeaseId> ends_of(const state::Operation& operation) {
   if (const auto* revoke = std::get_if<state::RevokeLease>(&operation)) return {revoke->lease};
   if (const auto* end = std::get_if<state::EndLeases>(&operation)) return end->leases;
+  if (const auto* revoke = std::get_if<state::RevokeLeases>(&operation)) return revoke->leases;
   return {};
 }
 
@@ -394,21 +395,31 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
   if (Result<void> fits = check_entry(entry->size(), machine_->feature_level()); !fits) return fits;
   const bool bounded = timeout.has_value();
   std::size_t growth_bytes = 0;
+  Result<ScopeQuotas::Reservation> reservation;
   if (bounded) {
     if (Result<void> room = proposals_.has_room(entry->size()); !room) return room;
     const bool is_stalled = checkpointer_.backlog() == Checkpointer::Backlog::kStalled;
     const Result<std::size_t> admitted = memory_.admit(command, proposals_.growth_bytes(), is_stalled);
-    if (!admitted) return fail(admitted.error());
+    if (!admitted) return fail(rejection(command, admitted.error()));
     growth_bytes = *admitted;
+    reservation = scope_quotas_.admit(command);
+    if (!reservation) return fail(rejection(command, reservation.error()));
   }
   // Otherwise start_leading() reports them.
   if (is_serving_leader_) {
     for (LeaseId lease : ends) lease_clock_.end_proposed(lease);
   }
   const Instant deadline = bounded ? deadline_of(*timeout, at) : kNever;
-  proposals_.add(std::move(*entry), deadline, std::move(ends), std::move(done), bounded, growth_bytes);
+  proposals_.add(std::move(*entry), deadline, std::move(ends), std::move(done), bounded, growth_bytes,
+                 *std::move(reservation));
   post_flush();
   return {};
+}
+
+/// Until a new leader has applied the entries of earlier terms, it cannot recognize the retry of a write.
+Error Node::Impl::rejection(const state::Command& command, Error error) const {
+  if (is_serving_leader_ || !command.stamp.session) return error;
+  return {Errc::kUnavailable, "the new leader is catching up with its log; try again"};
 }
 
 void Node::Impl::post_flush() {

@@ -16,6 +16,7 @@
 #include "node/member_directory.h"
 #include "node/membership_calls.h"
 #include "node/memory/memory_quota.h"
+#include "node/memory/scope_quotas.h"
 #include "node/node.h"
 #include "node/proposals.h"
 #include "node/reads.h"
@@ -61,6 +62,7 @@ class Node::Impl final : public DriverListener {
   // Into the log.
   void propose_duty(state::Operation operation, Callback<void()> settled);
   Result<void> enqueue(state::Command& command, std::optional<Duration> timeout, Proposals::Done& done);
+  Error rejection(const state::Command& command, Error error) const;
   void post_flush();
   void flush();
   void proposals_accepted(raft::Accepted where) override { proposals_.accepted(where); }
@@ -147,6 +149,7 @@ class Node::Impl final : public DriverListener {
   LeaseClock lease_clock_;
   ClusterClock cluster_clock_;
   WallClock wall_clock_;
+  ScopeQuotas scope_quotas_{*machine_};
   Proposals proposals_;
   MemoryQuota memory_{options_.name, options_.bounds.memory, *machine_, ports_.logging};
   FirstCommands first_commands_;

@@ -34,10 +34,10 @@ Result<void> Proposals::has_room(std::size_t bytes) const {
 }
 
 void Proposals::add(Blob command, Instant deadline, std::vector<LeaseId> ends, Done done, bool bounded,
-                    std::size_t growth_bytes) {
+                    std::size_t growth_bytes, std::shared_ptr<void> reservation) {
   std::size_t bytes = command.size();
   pending_.push_back({Term(), Index(), std::move(command), bytes, deadline, std::move(ends), std::move(done),
-                      bounded, growth_bytes});
+                      bounded, growth_bytes, std::move(reservation)});
   growth_bytes_ += growth_bytes;
   ++waiting_;
   earliest_.note(deadline);
@@ -172,6 +172,7 @@ void Proposals::drop(std::deque<Pending>::iterator from, const Error& why) {
 
 void Proposals::finish(Pending& pending, state::Reply&& reply) {
   growth_bytes_ -= pending.growth_bytes;
+  pending.reservation.reset();
   if (pending.bounded) {
     --count_;
     bytes_ -= pending.bytes;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "base/blob.h"
@@ -40,8 +41,9 @@ class Proposals {
   /// Queues a command. `ends` are the leases it would end. `done` runs exactly once, unless cut short by the
   /// end of this object. `bounded`: it is a caller's, for which there must be room; else the leader's own,
   /// which takes nobody's. `growth_bytes`: how much the command may add to the state.
+  /// `reservation` is kept until the command's fate is decided.
   void add(Blob command, Instant deadline, std::vector<LeaseId> ends, Done done, bool bounded = true,
-           std::size_t growth_bytes = 0);
+           std::size_t growth_bytes = 0, std::shared_ptr<void> reservation = {});
   /// The sum over the commands that are not decided yet.
   std::size_t growth_bytes() const { return growth_bytes_; }
 
@@ -88,6 +90,7 @@ class Proposals {
     Done done;  ///< empty once told
     bool bounded = true;
     std::size_t growth_bytes = 0;
+    std::shared_ptr<void> reservation = {};  ///< the only owner
   };
   std::deque<Pending>::iterator first_waiting();
   /// Takes out all from there on, and tells.

@@ -326,8 +326,8 @@ void RegistryTable::replace(Table::iterator row, Instance next, const Moment& at
     invalidate_snapshot(row->first);
     changes.push_back(next.removed ? removal_of(row->first, at.revision) : update_of(row->first, next));
   }
-  instance_bytes_ += registry::memory_bytes(row->first.first, next);
-  instance_bytes_ -= registry::memory_bytes(row->first.first, present);
+  meter_.add(row->first.first, registry::memory_bytes(row->first.first, next));
+  meter_.remove(row->first.first, registry::memory_bytes(row->first.first, present));
   index_.remove(row->first.first, present);
   row->second = std::move(next);
   index_.add(row->first.first, row->second);
@@ -349,7 +349,7 @@ void RegistryTable::index(const Table::value_type& row) {
   const auto& [key, instance] = row;
   invalidate_snapshot(key);
   index_.add(key.first, instance);
-  instance_bytes_ += registry::memory_bytes(key.first, instance);
+  meter_.add(key.first, registry::memory_bytes(key.first, instance));
   for (const LeaseId lease : leases_of(instance)) by_lease_[lease].insert(key);
 }
 
@@ -357,7 +357,7 @@ void RegistryTable::unindex(const Table::value_type& row) {
   const auto& [key, instance] = row;
   invalidate_snapshot(key);
   index_.remove(key.first, instance);
-  instance_bytes_ -= registry::memory_bytes(key.first, instance);
+  meter_.remove(key.first, registry::memory_bytes(key.first, instance));
   for (const LeaseId lease : leases_of(instance)) detach(key, lease);
 }
 

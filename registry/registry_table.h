@@ -11,6 +11,7 @@
 
 #include "base/changed_rows.h"
 #include "base/ids.h"
+#include "base/memory_meter.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "registry/instance.h"
@@ -137,7 +138,9 @@ class RegistryTable {
   const std::map<LeaseId, std::set<InstanceKey>>& by_lease() const { return by_lease_; }
   const OperatorMarks& marks() const { return marks_; }
   /// The estimated memory of the instances and the marks.
-  std::size_t memory_bytes() const { return instance_bytes_ + marks_.memory_bytes(); }
+  std::size_t memory_bytes() const { return meter_.total() + marks_.memory_bytes(); }
+  const MemoryMeter& meter() const { return meter_; }
+  MemoryMeter& meter() { return meter_; }
 
   // The checkpoint: see base/changed_rows.h.
   void load(std::string service, Instance instance);
@@ -175,7 +178,7 @@ class RegistryTable {
   std::map<LeaseId, std::set<InstanceKey>> by_lease_;
   ChangedRows<InstanceKey, Instance> changes_;
   OperatorMarks marks_;
-  std::size_t instance_bytes_ = 0;
+  MemoryMeter meter_;  // of the instances, by service
   Revision last_listed_;
   std::vector<Former> former_;
 };

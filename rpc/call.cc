@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rpc/service_context.h"
+#include "rpc/stages/accounting.h"
 #include "rpc/stages/blocking.h"
 #include "rpc/stages/execution.h"
 #include "rpc/stages/validation.h"
@@ -31,11 +32,20 @@ void Call::start() {
   metrics_.start(context_.loop.now());
   routing_.start(metrics_.started() + options_.timeout);
   if (context_.audit != nullptr) audit_.open(options_);
+  identity_.start(context_.gate, options_, request_, routing_.route());
+  if (!options_.caller) return begin();
+  count_request(context_.accounts, metrics_.started(), options_, request_);
+  begin();
+  // The fair queue times its own tasks.
+  if (!context_.answers.is_running())
+    options_.caller->charged.client->total.loop_time += context_.loop.now() - metrics_.started();
+}
+
+void Call::begin() {
   if (auto accepted =
           check_on_arrival(context_.node.machine(), context_.limits, options_, request_, routing_.route());
       !accepted)
     return finish(fail(std::move(accepted.error())));
-  identity_.start(context_.gate, options_, request_, routing_.route());
   ordering_.start();
   if (options_.at_once || !must_await_own_writes()) return attempt();
   // Half of the timeout remains for the read itself.
@@ -137,6 +147,7 @@ void Call::executed(Result<Answer>&& answer) {
   pending_ = nullptr;
   const auto work = std::move(work_);  // released when this function returns
   identity_.authorize_response(context_.gate, context_.node, options_, request_, routing_.route(), answer);
+  if (answer && options_.caller) count_grant(context_.accounts, options_, *answer);
   if (!answer) routing_.classify_local_error(context_.node, answer.error());
   attempt_ended(std::move(answer));
 }
@@ -197,8 +208,8 @@ void Call::wait_for_change(const Wait& wait, Answer&& answer) {
     return finish(fail(std::move(able.error())));
   metrics_.mark_waiting();
   // Thousands of reads can wake together. The high estimate lets other clients' cheap requests pass them.
-  auto wake = guard(
-      [this] { context_.answers.add(options_.connection(), kCostOfPage, guard([this] { read_again(); })); });
+  auto wake =
+      guard([this] { context_.answers.add(options_.share(), kCostOfPage, guard([this] { read_again(); })); });
   if (next == AfterRead::kReadAgain) return wake();
   auto ticket = context_.parked.await_change(ReadSubject(request_).get(), wait.after, left, std::move(wake));
   work_ =
@@ -216,7 +227,9 @@ void Call::read_again() {
 void Call::finish(Result<Answer>&& answer) {
   ordering_.finish(answer);
   metrics_.finish(context_.counters, context_.slow_calls, context_.node, context_.loop.recent(), options_,
-                  request_, answer);
+                  request_, routing_.route().is_read(), answer);
+  if (options_.caller)
+    count_outcome(context_.accounts, context_.gate, context_.loop.recent(), options_, request_, answer);
   if (audit_.is_open()) {
     audit_.close(*context_.audit, context_.gate, context_.node.wall_time(), identity_.user(), options_,
                  request_, answer);

@@ -55,6 +55,7 @@ class Call {
   bool must_await_own_writes() const;
   void record_acknowledgement(const Answer& answer);
 
+  void begin();
   void attempt();
   /// Starts every attempt that follows a wait.
   void retry();

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/fair_task_queue.h"
+#include "rpc/accounts/records.h"
 #include "state/command.h"
 
 namespace holdfast::rpc {
@@ -29,8 +30,21 @@ struct Caller {
   mutable std::string last_token = {};
   mutable std::shared_ptr<const Caller> with_last_token = {};  ///< owners: this one and its calls
 
-  /// For the audit log: "host:port" of the client if `address` is "dns" or a trusted proxy.
+  /// For the audit log and the accounts: "host:port" of the client if `address` is "dns" or a trusted proxy.
   std::string client = {};
+  mutable std::uint64_t proven_at = 0;  ///< the revision of the users and roles at which `proven` was set
+
+  /// Null for a call that another member forwarded. Owners: the connection and its callers.
+  std::shared_ptr<ConnectionRecord> link = {};
+  /// The result of Accounts::identify().
+  struct Charged {
+    std::shared_ptr<ClientRecord> client;
+    std::shared_ptr<TokenRecord> token;  ///< null without a token or without a link
+    std::uint64_t revision;              ///< of the users and roles
+
+    friend bool operator==(const Charged&, const Charged&) = default;
+  };
+  mutable Charged charged = {};
 
   friend bool operator==(const Caller&, const Caller&) = default;
 };
@@ -52,6 +66,8 @@ struct Wait {
   milliseconds limit = kDefaultLimit;
 };
 
+struct ReadTrace;
+
 /// What goes with every call, whatever it asks for.
 struct CallOptions {
   Duration timeout{kDefaultCallTimeout};  ///< at most limits::kMaxCallTimeout
@@ -67,7 +83,19 @@ struct CallOptions {
   /// The call waits on this member, so this field is not forwarded. `timeout` then applies to each read.
   std::optional<Wait> wait = {};
 
-  node::FairTaskQueue::Owner connection() const { return caller ? caller->connection : 0; }
+  /// Receives the details of a read, if the protocol times its response. Owners: the request and its calls.
+  std::shared_ptr<ReadTrace> trace = {};
+
+  std::uint64_t connection() const { return caller ? caller->connection : 0; }
+  /// The owner of the call's work in the fair queue.
+  node::FairTaskQueue::Owner share() const {
+    if (!caller) return {};
+    const ClientRecord* client = caller->charged.client.get();
+    // HTTP writes its responses for the connection's caller, which has no token.
+    if (caller->link && (client == nullptr || !client->account->user)) client = caller->link->client();
+    if (client == nullptr) return {caller->connection};
+    return {caller->connection, client->account->number, client->number};
+  }
   UserId token_user() const { return caller ? caller->proven : UserId(); }
 };
 

@@ -48,7 +48,8 @@ std::shared_ptr<const Caller> caller_behind_proxy(const std::shared_ptr<const Ca
                                                .user = connection->user,
                                                .names = connection->names,
                                                .connection = connection->connection,
-                                               .client = Endpoint{client->to_string(), 0}.to_string()});
+                                               .client = Endpoint{client->to_string(), 0}.to_string(),
+                                               .link = connection->link});
 }
 
 }  // namespace holdfast::rpc

@@ -15,7 +15,11 @@
 
 namespace holdfast::rpc {
 
+class Accounts;
 class Gate;
+class LimitWarnings;
+class Overload;
+class WatchBudget;
 
 /// Who a member is, to its clients.
 struct Identity {
@@ -61,6 +65,10 @@ struct MemberInfo {
   const std::optional<node::MemberPattern>& member_pattern;
   const ServerStatistics& server;
   const Gate& gate;
+  const Accounts& accounts;
+  const WatchBudget& watch_budget;
+  const Overload& overload;
+  const LimitWarnings& limit_warnings;
 };
 
 }  // namespace holdfast::rpc

@@ -14,12 +14,15 @@
 #include "rpc/catalog/query.h"
 #include "rpc/catalog/writes.h"
 #include "rpc/methods/browse.h"
+#include "rpc/methods/clients.h"
 #include "rpc/methods/cluster.h"
 #include "rpc/methods/events.h"
 #include "rpc/methods/keys.h"
 #include "rpc/methods/leases.h"
 #include "rpc/methods/locks.h"
 #include "rpc/methods/maintenance.h"
+#include "rpc/methods/quotas.h"
+#include "rpc/methods/runs.h"
 #include "rpc/methods/services.h"
 #include "rpc/methods/transactions.h"
 #include "rpc/methods/usage.h"
@@ -34,10 +37,11 @@ using Request = std::variant<
     WatchKeys, HashKeys,
     // Leases
     state::GrantLease, state::RevokeLease, KeepAlive, ShowLease, ListLeases, ListLeaseIds, ListLocalLeaseIds,
-    ListAttachedKeys,
+    ListAttachedKeys, state::RevokeLeases,
     // Locks
     AcquireLock, state::CancelAcquire, state::ReleaseLock, ShowLocks, CheckLock, InspectLocks,
-    state::Proclaim, state::AskToResign, lock::Unlock, DowngradeLock, WatchClaims, ListHeldKeys,
+    state::Proclaim, state::AskToResign, lock::Unlock, DowngradeLock, WatchClaims, ListHeldKeys, ListRuns,
+    state::ForgetRuns,
     // Services
     state::RegisterInstance, state::DeregisterInstance, state::SetMaintenance, state::MarkInstance,
     ListInstances, ListServices, ResolveService, WatchService,
@@ -48,6 +52,8 @@ using Request = std::variant<
     // The cluster
     NewestRevision, ListMembers, AddMember, PromoteMember, RemoveMember, ReplaceMember, ResizeCluster,
     TransferLeadership, AwaitEndpoints, ShowStatus,
+    // Clients and quotas
+    ShowClients, state::SetQuota, state::RemoveQuota, ListQuotas,
     // Users and roles
     LogIn, LogOut, IssueToken, ChangeAuth, ShowAuth, ListTokens, state::RevokeToken, ChangePassword,
     CheckRight,

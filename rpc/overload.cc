@@ -56,8 +56,8 @@ void Overload::record_dropped_connection(Instant now) {
   crowded_until_ = busy_until_;
 }
 
-Result<void> Overload::admit_waiting_request() {
-  if (connections() <= connection_limit_ - connection_limit_ / 10) return {};
+Result<void> Overload::admit_waiting_request(std::size_t account) {
+  if (connections() <= connection_limit_ - connection_limit_ / (is_spared(account) ? 25 : 10)) return {};
   rejected_for_connections_.add();
   return fail(Errc::kOverloaded, "this member is near its limit of " + std::to_string(connection_limit_) +
                                      " connections and accepts no new streams or waiting requests; use "
@@ -77,8 +77,17 @@ std::chrono::seconds Overload::retry_after(Instant now) const {
   return std::max(std::chrono::ceil<std::chrono::seconds>(backlog_end_ - now), kMinRetryAfter);
 }
 
-bool Overload::allows_idle_connections() const {
-  return connections() <= connection_limit_ - connection_limit_ / 20;
+bool Overload::allows_idle_connections(std::size_t account) const {
+  return connections() <= connection_limit_ - connection_limit_ / (is_spared(account) ? 50 : 20);
+}
+
+bool Overload::may_keep(const ConnectionRecord* connection) const {
+  const ClientRecord* const client = connection != nullptr ? connection->client() : nullptr;
+  return allows_idle_connections(client != nullptr ? client->account->held.connections : SIZE_MAX);
+}
+
+std::size_t Overload::excess_connections() const {
+  return connections() - std::min(connections(), connection_limit_ - connection_limit_ * 15 / 100);
 }
 
 /// An overdue sample counts too, because after a stall the leader may check its leases before the sample

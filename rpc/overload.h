@@ -2,11 +2,13 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 
 #include "base/counters.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "rpc/accounts/records.h"
 
 namespace holdfast::rpc {
 
@@ -18,7 +20,8 @@ namespace holdfast::rpc {
 ///     0 ------------- 90 % ---------------------- 95 % ------------------------------- limit
 ///                      no new waiting requests     connections close after a response
 ///
-/// With a single threshold, streams would gradually replace the connections that carry renewals.
+/// With a single threshold, streams would gradually replace the connections that carry renewals. While one
+/// account has more than a quarter of the limit, the two thresholds are 96% and 98% for the small accounts.
 class Overload {
  public:
   // --- Measurements
@@ -28,19 +31,26 @@ class Overload {
   void record_sample(Instant now, Instant next_due);
   /// Records that a connection, which may have carried a renewal, was closed unread.
   void record_dropped_connection(Instant now);
+  /// The number of connections of the largest account. Only needed while the member is near its limit.
+  void set_largest_account(std::size_t connections) { largest_account_ = connections; }
   void add_stream() { ++streams_; }
   void remove_stream() { --streams_; }
 
   // --- Decisions
 
   /// For a request that occupies a connection while it waits. Errors: kOverloaded.
-  Result<void> admit_waiting_request();
+  /// `account`: the number of connections of the client's account.
+  Result<void> admit_waiting_request(std::size_t account = SIZE_MAX);
+  /// The number of idle connections to close, so that the member stays below the reserve.
+  std::size_t excess_connections() const;
   /// For a new stream of watches, whose first state is expensive. Errors: kOverloaded.
   Result<void> admit_watches(Instant now);
   /// When a client whose stream was just rejected should try again. Grows with the number of rejected
   /// streams, so that retries do not arrive faster than this member can open them.
   std::chrono::seconds retry_after(Instant now) const;
-  bool allows_idle_connections() const;
+  bool allows_idle_connections(std::size_t account = SIZE_MAX) const;
+  /// `connection`: null if it has no record.
+  bool may_keep(const ConnectionRecord* connection) const;
   /// Renewals that were sent in time may be unread until the returned instant.
   Instant busy_until(Instant now) const;
   /// Like busy_until(), but only if clients are the likely cause. Clients leave a follower that has stalled
@@ -59,7 +69,12 @@ class Overload {
  private:
   Duration lag(Instant now) const { return now > sample_due_ ? now - sample_due_ : Duration(0); }
 
+  bool is_spared(std::size_t account) const {
+    return largest_account_ > connection_limit_ / 4 && account < connection_limit_ / 20;
+  }
+
   std::function<std::size_t()> count_connections_;
+  std::size_t largest_account_ = 0;
   std::size_t connection_limit_ = 0;
   std::size_t streams_ = 0;
 

@@ -27,7 +27,7 @@ void Pending::end(Result<Answer>&& answer) {
 
 void Pending::enqueue(Call& call, std::size_t cost, Callback<void()> task) {
   call.metrics_.mark_enqueued(call.context_.loop.recent());
-  call.context_.answers.add(call.options_.connection(), cost, std::move(task));
+  call.context_.answers.add(call.options_.share(), cost, std::move(task));
 }
 
 void Pending::mark_dequeued() { call_->metrics_.mark_dequeued(call_->context_.loop.recent()); }

@@ -17,6 +17,7 @@
 #include "rpc/overload.h"
 #include "rpc/reads/newest_changes.h"
 #include "rpc/reads/read_fence.h"
+#include "rpc/stages/slow_calls.h"
 
 namespace holdfast::rpc {
 
@@ -35,6 +36,10 @@ class ProtocolContext : public CallLayer {
   node::FairTaskQueue& answers;
   ReadFence& read_fence;
   Gate& gate;
+  Accounts& accounts;
+  WatchBudget& watch_budget;
+  Overload& overload;
+  SlowCalls& slow_calls;
   OpenWatches& watches;
   ClusterMonitor& cluster_monitor;
   ViewCache& views;
@@ -42,7 +47,6 @@ class ProtocolContext : public CallLayer {
   AuditLog* const& audit;  ///< null: there is no audit log
 
   // Used only by protocols.
-  Overload overload;
   ResponsePacing* pacing = nullptr;  ///< set by ApiServer, for the protocols that use KJ
   NewestChanges newest_changes;
   EventCache<KeyEvents> key_events;
@@ -52,7 +56,9 @@ class ProtocolContext : public CallLayer {
   /// For a new connection of any protocol.
   std::shared_ptr<const Caller> admit(Caller caller) {
     caller.connection = ++last_connection_;
-    return std::make_shared<const Caller>(std::move(caller));
+    auto admitted = std::make_shared<const Caller>(std::move(caller));
+    if (admitted->link) accounts.identify(*admitted);
+    return admitted;
   }
   /// Charges the running task of `answers` for the bytes that it has encoded or copied.
   void charge_bytes(std::size_t bytes) { answers.charge(1 + bytes / limits::kKiB); }

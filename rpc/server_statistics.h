@@ -42,6 +42,8 @@ struct ServerStatistics {
   std::function<BackupStatistics()> backups;                ///< empty: no backups are scheduled
   const net::Encryption* client_encryption = nullptr;       ///< for the expiry of its certificates
   const net::Encryption* peer_encryption = nullptr;
+  const Counter* closed_idle_connections = nullptr;
+  bool has_user_metrics = false;  ///< the metrics may name users
 };
 
 }  // namespace holdfast::rpc

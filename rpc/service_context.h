@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "rpc/accounts/limit_warnings.h"
 #include "rpc/other_members.h"
 #include "rpc/propose.h"
 #include "rpc/protocol_context.h"
@@ -37,19 +38,24 @@ struct ServiceContext {
   AuditLog* audit = nullptr;  ///< null: there is no audit log
   Prober prober;              ///< empty: this member runs no checks
 
-  const MemberInfo member{node, identity, data_directory, limits, member_pattern, server, gate};
+  const MemberInfo member{node, identity, data_directory, limits,   member_pattern, server,
+                          gate, accounts, watch_budget,   overload, limit_warnings};
 
   // The queues in which calls wait.
   node::FairTaskQueue answers{loop, kCostPerTurn};  ///< reads and watch events that are ready to run
+  Accounts accounts{node, gate, answers, loop.now()};
+  WatchBudget watch_budget{accounts};
+  Overload overload;
+  LimitWarnings limit_warnings;
   Proposer proposer{loop, node};
   ParkedCalls parked{loop, node, cluster_monitor};
   ReadFence read_fence{loop, node};
 
-  OpenWatches watches{node, gate, answers, audit};
+  OpenWatches watches{node, gate, answers, watch_budget, audit};
   ClusterMonitor cluster_monitor{loop, member, answers, parked};
   ViewCache views{loop};
   Counters counters;
-  SlowCalls slow_calls;
+  SlowCalls slow_calls{&gate};
 
   // These two make calls of their own, so they are destroyed before the fields above.
   Gate gate{loop, node, *this};

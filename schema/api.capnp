@@ -21,7 +21,8 @@ struct Error {
   reason @3 :Text;
   # A more specific cause than the code. Empty or absent if there is none. `session_expired` comes with
   # `lease_not_found` if the missing lease is the request's session. `already_released` comes with `not_holder` if a release
-  # without a session names a token that was released recently.
+  # without a session names a token that was released recently. `quota_exceeded` comes with `disk_full` if a named quota
+  # rejected the write.
 }
 
 struct Outcome(T) {
@@ -146,6 +147,19 @@ interface Leases {
   # Lists the leases, without their attachments.
   # - serializable: If true, the member reads its own state, which may be stale. Only the leader knows `remainingMs`.
 
+  revokeMany @5 (call :Call, leases :List(UInt64), force :Bool) -> (outcome :Outcome(Revoked));
+  # Revokes those of the leases that are empty when the request is applied. The request skips logins, and leases that have
+  # ended. It requires feature level 12.
+  # - leases: Required. The IDs of the leases, at most 1,000.
+  # - force: If true, the other leases cannot be renewed afterward, so they expire. Their locks are unlocked as by
+  #   `locks/unlock`. Only cluster administrators may set it.
+
+  struct Revoked {
+    # The result of a bulk revocation.
+    revision @0 :UInt64;            # The revision after the revocation.
+    revoked @1 :UInt64;             # The number of empty leases that were revoked.
+  }
+
   struct Granted {
     # A new lease.
 
@@ -203,6 +217,10 @@ interface Leases {
     attached @3 :List(Text);        # The attached keys, instances and locks, each with its kind, such as "lock:deploy".
     more @4 :Bool;                  # True if the lease has further attachments. Request pages to read them all.
     page @5 :PageEnd;               # The cursor of the next page of attachments.
+    owner @6 :Text;
+    # The user who granted the lease, or "(removed users)". Empty if no user did, and in a list that was requested without a page.
+    empty @7 :Bool;                 # True if the lease has no keys, instances or lock claims, and is not a write session.
+    unlocked @8 :Bool;              # True if an operator has stopped the renewals of the lease.
   }
 
   struct LeaseList {
@@ -889,6 +907,37 @@ interface Locks {
   # - prefix: Lists only the keys that start with this prefix. Empty lists all.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
+  runs @12 (call :Call, prefix :Text, page :Page) -> (outcome :Outcome(RunList));
+  # Lists the recorded runs of requests with `once`.
+  # - prefix: Lists only the runs of locks whose names start with this prefix. Empty lists all.
+
+  forgetRuns @13 (call :Call, prefix :Text, olderThanMs :UInt64) -> (outcome :Outcome(Forgotten));
+  # Removes the records of runs. A forgotten run can be granted again. It requires feature level 12.
+  # - prefix: Forgets the runs of locks whose names start with this prefix. Empty selects all locks.
+  # - olderThanMs: Forgets only runs that were granted at least this many milliseconds ago.
+
+  struct RunList {
+    # A list of runs.
+    runs @0 :List(Run);             # The runs in order of lock, and then of name.
+    page @1 :PageEnd;               # The cursor of the next page.
+  }
+
+  struct Run {
+    # The record that a run was granted.
+    lock @0 :Text;                  # The name of the lock.
+    once @1 :Text;                  # The name of the run.
+    owner @2 :Text;                 # The label of the holder that was granted the run.
+    ageMs @3 :UInt64;               # The time since the grant in milliseconds.
+    remainingMs @4 :UInt64;         # The time in milliseconds until the record expires.
+  }
+
+  struct Forgotten {
+    # The result of forgetting runs.
+    revision @0 :UInt64;            # The revision after the request.
+    forgotten @1 :UInt64;           # The number of removed records.
+    more @2 :Bool;                  # True if further runs match. Send a new request to forget them.
+  }
+
   struct HeldKeyList {
     # The locks of Consul's API.
 
@@ -927,7 +976,7 @@ interface Locks {
     permits @9 :UInt32;             # With the mode `permit`, the number of holders that the semaphore allows.
     delayMs @10 :UInt64;
     # The lock delay. If the lease ends while it holds the lock, its place stays empty for this many milliseconds.
-    once @11 :Text;                 # The name of a run, which is granted only once in 30 days.
+    once @11 :Text;                 # The name of a run, which is granted only once in 30 days, or in `keepMs`.
     value @12 :Text;                # With the mode `candidate`, the value that observers of the election receive.
     around @13 :List(UInt64);
     # The leases whose locks the program does not release before this claim ends. Used to detect deadlocks.
@@ -937,6 +986,9 @@ interface Locks {
     sequence @17 :UInt64;
     # Orders the requests of the lease, which then serves one claim at a time. A higher number cancels the lease's older
     # claims, and a late copy creates no claim. 0 leaves the request unordered. Needs feature level 12.
+    keepMs @18 :UInt64;
+    # How long the record of the run `once` is kept in milliseconds, from 1 second to 30 days. 0 selects 30 days. Needs feature
+    # level 12.
   }
 
   enum Mode {
@@ -1138,6 +1190,99 @@ interface Cluster {
   # surplus members are removed, but does not wait for new members. It is idempotent.
   # - size: Required. The number of members, from 1 to 7.
 
+  clients @14 (call :Call, user :Text, limit :UInt32) -> (outcome :Outcome(Clients));
+  # Reports which clients use the cluster. This member queries the others, and needs no quorum. A caller without the
+  # permission to read the cluster sees only its own user.
+  # - user: Reports only this user. Empty reports all clients.
+  # - limit: The length of each list, at most 500. 0 selects 20.
+
+  setQuota @15 (call :Call, name :Text, scopes :List(Scope), bytes :UInt64, warn :Bool) -> (outcome :Outcome(Done));
+  # Creates or replaces a memory quota. It requires feature level 12. See docs/operating/sharing.md.
+  # - name: Required. The name of the quota.
+  # - scopes: Required. The names that are charged to the quota, at most 16 ranges. Scopes must not overlap.
+  # - bytes: Required. The memory that these names may use.
+  # - warn: If true, the quota only causes a warning, and rejects nothing.
+
+  removeQuota @16 (call :Call, name :Text) -> (outcome :Outcome(Done));
+  # Removes a memory quota. The request fails with `key_not_found` if the quota does not exist.
+  # - name: Required. The name of the quota.
+
+  quotas @17 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(QuotaList));
+  # Lists the memory quotas with their use. A caller without the permission to read the cluster sees only the quotas in whose
+  # scopes it may read or write.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  struct Scope {
+    # A range of names.
+    kind @0 :Auth.Kind;             # The kind of names: `keys`, `services` or `locks`. The default is `keys`.
+    begin @1 :Data;                 # The first name of the range.
+    end @2 :Data;                   # The first name after the range. Empty extends the range to the last name.
+  }
+
+  struct Quota {
+    # A memory quota.
+    name @0 :Text;                  # The name of the quota.
+    scopes @1 :List(Scope);         # The names that are charged to the quota.
+    bytes @2 :UInt64;               # The memory that these names may use.
+    warn @3 :Bool;                  # True if the quota only causes a warning.
+    usedBytes @4 :UInt64;           # The estimated memory that these names use.
+  }
+
+  struct QuotaList {
+    # A list of memory quotas.
+    quotas @0 :List(Quota);         # The quotas in order of name.
+    page @1 :PageEnd;               # The cursor of the next page.
+  }
+
+  struct Clients {
+    # The use of the cluster by its clients. Rates are averages of the last 5 to 10 seconds.
+    accounts @0 :List(ClientUse);   # One row for each user, and for each address without a user. The highest load comes first.
+    addresses @1 :List(ClientUse);  # One row for each pair of user and address. The highest load comes first.
+    prefixes @2 :List(PrefixUse);   # The prefixes with the most requests, estimated from samples. The busiest comes first.
+    tokens @3 :List(TokenUse);      # The tokens that clients have used. Ended tokens come first, and then those that expire first.
+    missing @4 :List(Text);         # The members whose clients are missing, because they did not respond or are too old.
+  }
+
+  struct ClientUse {
+    # The resources that a user or an address uses on all members.
+    user @0 :Text;                  # The name of the user, or "(removed users)". Empty for clients without a user.
+    address @1 :Text;               # The client's IP address, "dns", "(other)" or "(unknown)". Empty for a user's account.
+    load @2 :UInt32;                # The largest share of any one resource of a member, in millionths.
+    resource @3 :Text;
+    # The resource with that share: "requests", "time", "bytes", "connections", "watches", "leases" or "logins".
+    requestsPerMinute @4 :UInt64;   # The rate of requests.
+    rejectedPerMinute @5 :UInt64;   # The rate of requests that a quota or an overload rejected.
+    failedLoginsPerMinute @6 :UInt64;  # The rate of logins with a wrong password.
+    receivedPerSecond @7 :UInt64;   # The bytes per second that the members received from the client.
+    sentPerSecond @8 :UInt64;       # The bytes per second that the members sent to the client.
+    loopMicrosPerSecond @9 :UInt64; # The microseconds per second that the members' event loops worked for the client.
+    connections @10 :UInt64;        # The number of open connections.
+    watches @11 :UInt64;            # The number of open watches.
+    leases @12 :UInt64;             # The number of leases. For an address, only those granted since the members started.
+    logins @13 :UInt64;             # The number of logins that have not expired. Only a user's account has it.
+  }
+
+  struct PrefixUse {
+    # The requests of one account for one prefix.
+    kind @0 :Auth.Kind;             # The kind of names.
+    prefix @1 :Data;                # The first two levels of the names, or a complete name without a slash.
+    user @2 :Text;                  # The user of the account. Empty for an account without a user.
+    address @3 :Text;               # The address of an account without a user.
+    requestsPerMinute @4 :UInt64;   # The rate of requests.
+  }
+
+  struct TokenUse {
+    # The use of a token from one address.
+    id @0 :Text;                    # The ID of the token.
+    user @1 :Text;                  # The user whom the token authenticates.
+    address @2 :Text;               # The client's IP address.
+    lastUsedMs @3 :UInt64;          # The Unix time in milliseconds of the last request. A token with open watches is in use now.
+    expiresMs @4 :UInt64;           # The Unix time in milliseconds at which the token expires. 0 for a login and an ended token.
+    ended @5 :Bool;
+    # True if the token has ended, and the client still has watches or renews leases. The client loses them when it reconnects.
+    expiring @6 :Bool;              # True if the token is in use and expires soon.
+  }
+
   struct Usage {
     # The memory use of a member, by kind of data.
 
@@ -1145,12 +1290,13 @@ interface Cluster {
     services @1 :UsageList;         # Required. The memory use of service instances.
     locks @2 :UsageList;            # Required. The memory use of locks.
     leases @3 :UsageList;           # Required. The memory use of leases.
+    runs @4 :UsageList;             # The memory use of the records of runs. Absent for versions before 0.6.0.
   }
 
   struct UsageList {
     # The memory use of one kind of data.
 
-    count @0 :UInt64;               # The number of keys, instances, holders and waiters, or leases.
+    count @0 :UInt64;               # The number of keys, instances, holders and waiters, leases, or runs.
     bytes @1 :UInt64;               # The estimated memory in bytes.
     largest @2 :List(UsageGroup);   # The largest groups, largest first. Groups may contain each other.
   }
@@ -1396,10 +1542,11 @@ interface Auth {
   # Lists a user's issued tokens and logins that have not expired. That user and cluster administrators may call it.
   # - user: Required. The name of the user.
 
-  revokeToken @7 (call :Call, user :Text, id :Text) -> (outcome :Outcome(Done));
+  revokeToken @7 (call :Call, user :Text, id :Text, ended :Bool) -> (outcome :Outcome(Done));
   # Revokes one token or login of a user. It requires feature level 10.
   # - user: Required. The name of the user.
   # - id: Required. The ID of the token.
+  # - ended: If true, the token may have ended already, and the request only ends its watches. Needs feature level 12.
 
   changePassword @8 (call :Call, user :Text, currentPassword :Text, newPassword :Text) -> (outcome :Outcome(Done));
   # Changes a user's password. It revokes all tokens and logins of the user. It needs no token, and requires feature level 10.

@@ -63,6 +63,13 @@ struct Command {
     recordCluster @52 :RecordCluster;     # from feature level 11 on
     # From feature level 12 on: an operation with its lease's sequence number. Only the union of `operation` is set.
     ordered :group { leaseSequence @53 :UInt64; operation @54 :Command; }
+    # Also from feature level 12 on.
+    setQuota @55 :SetQuota;
+    removeQuota @56 :Text;
+    revokeLeases @57 :RevokeLeases;
+    forgetRuns @58 :ForgetRuns;
+    acquireWithRetention @59 :AcquireWithRetention;
+    revokeEndedToken @60 :RevokeToken;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -79,6 +86,10 @@ struct StoredRights { rights @0 :List(StoredRight); }  # a cell of the checkpoin
 struct ChangeAuth { action @0 :UInt8; name @1 :Text; items @2 :List(Text); rights @3 :List(StoredRight); passwordHash @4 :Text; }
 struct AddToken { hash @0 :Data; user @1 :Text; ttlMs @2 :UInt64; passwordHash @3 :Text; }
 struct RevokeToken { user @0 :Text; id @1 :Text; }
+struct RevokedTokens {             # a cell of the checkpoint
+  tokens @0 :List(Revoked);
+  struct Revoked { id @0 :Text; revision @1 :UInt64; }
+}
 struct ReplacePassword { user @0 :Text; currentHash @1 :Text; newHash @2 :Text; }
 
 struct Put {
@@ -156,6 +167,10 @@ struct AcquireOnTerms {
   around @6 :List(UInt64);
 }
 struct AcquireExtended { terms @0 :AcquireOnTerms; inside @1 :List(UInt64); atLeastMs @2 :UInt64; }
+struct AcquireWithRetention { acquire @0 :AcquireExtended; keepMs @1 :UInt64; }
+struct ForgetRuns { prefix @0 :Text; olderThanMs @1 :UInt64; }
+struct RevokeLeases { leases @0 :List(UInt64); force @1 :Bool; }
+struct SetQuota { name @0 :Text; scopes @1 :List(StoredRight); bytes @2 :UInt64; warn @3 :Bool; }
 struct Downgrade { lock @0 :Text; lease @1 :UInt64; token @2 :UInt64; }
 struct Succession { lock @0 :Text; token @1 :UInt64; successor @2 :Text; }
 struct Proclaim { lock @0 :Text; token @1 :UInt64; value @2 :Text; }

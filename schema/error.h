@@ -14,12 +14,13 @@ namespace holdfast {
 /// The text of `reason` on the wire. Empty for Reason::kNone.
 constexpr std::string_view name_of(Reason reason) {
   if (reason == Reason::kSessionExpired) return "session_expired";
+  if (reason == Reason::kQuotaExceeded) return "quota_exceeded";
   return reason == Reason::kAlreadyReleased ? "already_released" : "";
 }
 
 /// A reason from a later version reads as Reason::kNone.
 constexpr Reason reason_named(std::string_view name) {
-  for (const Reason reason : {Reason::kSessionExpired, Reason::kAlreadyReleased}) {
+  for (const Reason reason : {Reason::kSessionExpired, Reason::kAlreadyReleased, Reason::kQuotaExceeded}) {
     if (name == name_of(reason)) return reason;
   }
   return Reason::kNone;

@@ -14,6 +14,9 @@ void write_lease(const Record& lease, auto out) {
   out.setTtlMs(count_of(lease.ttl));
   out.setRemainingMs(count_of(lease.remaining));
   out.setMore(lease.more);
+  out.setEmpty(lease.is_empty);
+  out.setUnlocked(lease.is_unlocked);
+  if (!lease.owner.empty()) out.setOwner(as_text(lease.owner));
   if (!lease.attached.empty()) {
     write_texts(lease.attached, out.initAttached(static_cast<unsigned>(lease.attached.size())));
   }
@@ -26,6 +29,9 @@ Record read_lease(auto in) {
   lease.ttl = time_of(in.getTtlMs());
   lease.remaining = time_of(in.getRemainingMs());
   lease.attached = read_texts(in.getAttached());
+  lease.owner = string_of(in.getOwner());
+  lease.is_empty = in.getEmpty();
+  lease.is_unlocked = in.getUnlocked();
   if constexpr (requires { lease.more; }) lease.more = in.getMore();
   return lease;
 }

@@ -83,6 +83,7 @@ void write_lock_request(const Record& acquire, auto out) {
   write_terms(acquire, out);
   write_extended_terms(acquire.terms, out);
   out.setSequence(acquire.sequence);
+  out.setKeepMs(count_of(acquire.terms.keep));
   using Mode = decltype(out.getMode());
   if (out.getAtLeastMs() != 0) {
     out.setActualMode(out.getMode());
@@ -98,6 +99,7 @@ Record read_lock_request(auto in) {
   read_terms(in, acquire);
   read_extended_terms(in, acquire.terms);
   acquire.sequence = in.getSequence();
+  acquire.terms.keep = time_of(in.getKeepMs());
   using Mode = decltype(in.getMode());
   const Mode mode = in.getMode() == Mode::WITH_MINIMUM_HOLD ? in.getActualMode() : in.getMode();
   acquire.mode = enum_of<decltype(acquire.mode)>(mode == Mode::EXCLUSIVE_ON_TERMS ? Mode::EXCLUSIVE : mode);

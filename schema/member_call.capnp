@@ -23,6 +23,7 @@ struct Caller {
   tokenHash @3 :Data;              # empty: it has shown no token
   proven @4 :UInt64;               # the user whom that token stood for earlier on this connection; 0: none
   lasts @5 :Bool;                  # a stream or a wait, which goes on as that user when the token has ended
+  provenAt @6 :UInt64;             # the revision of the users and roles at which the token was last valid
 }
 
 struct MemberAnswer {

@@ -22,6 +22,7 @@ void write_usage(const Record& usage, auto out) {
   write(usage.services, out.initServices());
   write(usage.locks, out.initLocks());
   write(usage.leases, out.initLeases());
+  write(usage.runs, out.initRuns());
 }
 
 template <typename Record>
@@ -34,7 +35,8 @@ Record read_usage(auto in) {
     }
     return list;
   };
-  return {read(in.getKeys()), read(in.getServices()), read(in.getLocks()), read(in.getLeases())};
+  return {read(in.getKeys()), read(in.getServices()), read(in.getLocks()), read(in.getLeases()),
+          read(in.getRuns())};
 }
 
 }  // namespace holdfast

@@ -1,5 +1,6 @@
 #include "server/client_connections.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "net/graceful_close.h"
@@ -13,6 +14,9 @@ constexpr milliseconds kGoodbye{500};
 // Long enough for a login and a renewal. A connection that still awaits a response gets a few such periods.
 constexpr milliseconds kTimeInReserve{1000};
 constexpr int kMaxPeriodsInReserve = 3;
+
+// A client's next request on a closed connection has an unknown outcome, so a connection in steady use stays.
+constexpr milliseconds kMinIdleTime{1000};
 
 }  // namespace
 
@@ -54,12 +58,15 @@ void ClientConnections::spoken(Number number, asio::error_code error, const std:
   net::Socket socket = std::move(*visit.socket);
   visit.socket.reset();
   if (budgets_ != nullptr) visit.accounts = open_accounts(number, visit.address);
+  visit.record = std::make_shared<rpc::ConnectionRecord>();
+  visit.record->last_request = loop_.recent();
+  visit.accounts.bytes = visit.record;
   socket.set_accounts(visit.accounts);
   const net::Protocol protocol = net::protocol_of(first);
   // The bytes are the start of a request, which has its own time limits. The timer takes 1 KiB.
   if (protocol == net::Protocol::kHttp1) {
     visit.deadline = nullptr;
-  } else if (is_reserve_in_use_()) {
+  } else if (is_reserve_in_use_(*visit.record)) {
     visit.reserve_deadline = leave_reserve(number, kMaxPeriodsInReserve).eagerlyEvaluate(nullptr);
   }
   visit.connection = serve(protocol, std::move(socket), [this, number] { close_later(number); });
@@ -81,6 +88,39 @@ void ClientConnections::refuse(Number number) {
   found->second.socket.reset();
   visits_.erase(found);
   refused.was_refused() ? net::close_gracefully(std::move(refused), {}, {kGoodbye}) : refused.close();
+}
+
+void ClientConnections::settle() {
+  for (auto& [number, visit] : visits_) {
+    if (visit.record) visit.record->settle();
+  }
+}
+
+std::map<const rpc::Account*, std::size_t> ClientConnections::close_idle(std::size_t count, Instant now) {
+  struct Idle {
+    const rpc::Account* account;
+    Instant since;
+    Number number;
+  };
+  std::vector<Idle> idle;
+  for (auto& [number, visit] : visits_) {
+    if (!visit.connection || visit.record->client() == nullptr) continue;
+    rpc::ConnectionRecord& record = *visit.record;
+    if (record.settle() || now - record.last_request < kMinIdleTime || record.dependents.exist(now) ||
+        visit.connection->has_open_requests())
+      continue;
+    idle.push_back({record.client()->account.get(), record.last_request, number});
+  }
+  std::ranges::sort(idle, {}, [](const Idle& one) {
+    return std::pair(SIZE_MAX - one.account->held.connections, one.since);
+  });
+  idle.resize(std::min(count, idle.size()));
+  std::map<const rpc::Account*, std::size_t> closed;
+  for (const Idle& one : idle) {
+    ++closed[one.account];
+    visits_.erase(one.number);
+  }
+  return closed;
 }
 
 void ClientConnections::stop() {
@@ -113,7 +153,7 @@ kj::Promise<void> ClientConnections::leave_reserve(Number number, int periods) {
   return loop_.timer()
       .afterDelay(net::to_kj(kTimeInReserve))
       .then([this, number, periods]() -> kj::Promise<void> {
-        if (!is_reserve_in_use_()) return kj::READY_NOW;
+        if (!is_reserve_in_use_(*visits_.at(number).record)) return kj::READY_NOW;
         if (periods > 1 && visits_.at(number).connection->owes_answers())
           return leave_reserve(number, periods - 1);
         close_later(number);

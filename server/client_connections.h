@@ -17,6 +17,7 @@
 #include "net/served_connection.h"
 #include "net/socket.h"
 #include "node/lifetime.h"
+#include "rpc/accounts/records.h"
 #include "server/buffer_budgets.h"
 
 namespace holdfast::server {
@@ -36,11 +37,19 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
       : loop_(loop), patience_(first_message_within), logging_(logging), budgets_(budgets), tasks_(*this) {}
 
   void take(net::Socket socket, Serve serve);
-  /// A connection that is accepted while `is_reserve_in_use()` may stay only briefly. HTTP/1.1 closes its own
-  /// connections, so this applies to the protocols that multiplex requests.
-  void protect_reserve(std::function<bool()> is_reserve_in_use) {
+  /// A connection that is accepted while `is_reserve_in_use()` for its record may stay only briefly. HTTP/1.1
+  /// closes its own connections, so this applies to the protocols that multiplex requests.
+  void protect_reserve(std::function<bool(const rpc::ConnectionRecord&)> is_reserve_in_use) {
     is_reserve_in_use_ = std::move(is_reserve_in_use);
   }
+  /// Charges the bytes of all connections to their clients.
+  void settle();
+
+  /// Closes up to `count` idle connections: those of the largest account first, and of these the longest
+  /// idle. A connection with an open request, a watch or a renewed lease is not idle. Returns: how many it
+  /// closed of each account.
+  std::map<const rpc::Account*, std::size_t> close_idle(std::size_t count, Instant now);
+
   /// The member is stopping: see net::ServedConnection.
   void stop();
   /// Closes them all; what they called is cancelled, and lets go of what it holds in the loop's next turn.
@@ -52,12 +61,14 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   struct Visit {
     ~Visit() {
       if (socket) socket->close();
+      if (record) record->close();
       if (accounts.requests) accounts.requests->close();
       if (accounts.responses) accounts.responses->close();
     }
     std::optional<net::Socket> socket;  // until the other side has spoken
     std::string address;
     net::BufferAccounts accounts;
+    std::shared_ptr<rpc::ConnectionRecord> record;  // owners: this, the socket and the callers
     std::unique_ptr<net::ServedConnection> connection;
     kj::Promise<void> deadline = nullptr;
     kj::Promise<void> reserve_deadline = nullptr;
@@ -78,7 +89,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   const milliseconds patience_;
   LogSink& logging_;
   BufferBudgets* const budgets_;
-  std::function<bool()> is_reserve_in_use_ = [] { return false; };
+  std::function<bool(const rpc::ConnectionRecord&)> is_reserve_in_use_ = [](const auto&) { return false; };
   Number last_ = 0;
   std::map<Number, Visit> visits_;
   std::uint64_t messages_seen_ = 0;  // when their quiet was last looked for

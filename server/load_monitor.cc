@@ -24,6 +24,7 @@ void LoadMonitor::sample() {
   if (const Instant until = overload_.crowded_until(); until > now)
     node_.report_overload(std::chrono::ceil<milliseconds>(until - now));
   memory_.check(now);
+  accounts_.check(now);
   // Like a request, the sample waits behind the sockets that are ready, and then behind KJ's events.
   alarm_.set(next, [this] { sampling_ = kj::evalLater([this] { sample(); }).eagerlyEvaluate(nullptr); });
 }

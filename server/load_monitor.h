@@ -9,6 +9,7 @@
 #include "net/listener.h"
 #include "node/node.h"
 #include "rpc/overload.h"
+#include "server/client_monitor.h"
 #include "server/memory_release.h"
 
 namespace holdfast::server {
@@ -18,8 +19,13 @@ class LoadMonitor {
  public:
   /// The arguments must outlive this object.
   LoadMonitor(net::EventLoop& loop, net::ConnectionCount& clients, rpc::Overload& overload, node::Node& node,
-              MemoryRelease& memory)
-      : loop_(loop), clients_(clients), overload_(overload), node_(node), memory_(memory) {}
+              MemoryRelease& memory, ClientMonitor& accounts)
+      : loop_(loop),
+        clients_(clients),
+        overload_(overload),
+        node_(node),
+        memory_(memory),
+        accounts_(accounts) {}
 
   void start() { sample(); }
 
@@ -31,6 +37,7 @@ class LoadMonitor {
   rpc::Overload& overload_;
   node::Node& node_;
   MemoryRelease& memory_;      // shares the samples, so that an idle member wakes no more often
+  ClientMonitor& accounts_;    // likewise
   std::uint64_t dropped_ = 0;  // as of the last sample
   net::Alarm alarm_{loop_};
   kj::Promise<void> sampling_ = nullptr;

@@ -136,6 +136,8 @@ std::uint64_t page_cache_bytes(const MemoryBudget& budget) {
   return budget.usable_bytes == 0 ? 0 : backlog_bytes(budget.usable_bytes) / 4;
 }
 
+std::size_t watch_budget_bytes(const MemoryBudget& budget) { return budget.usable_bytes / 5; }
+
 std::size_t default_max_connections(const MemoryBudget& budget) {
   if (budget.usable_bytes == 0) return SIZE_MAX;
   return std::max(budget.usable_bytes / kMemoryPerConnectionBytes, kMinDefaultConnections);

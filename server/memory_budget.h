@@ -39,6 +39,9 @@ MemoryBudget choose_memory_budget(std::optional<std::uint64_t> configured, const
 void apply_memory_budget(const MemoryBudget& budget, node::Options& options);
 /// The limit for SQLite's page caches. Zero: no limit.
 std::uint64_t page_cache_bytes(const MemoryBudget& budget);
+/// The budget for the memory of watches. Zero: no limit.
+std::size_t watch_budget_bytes(const MemoryBudget& budget);
+
 /// The default of --max-connections.
 std::size_t default_max_connections(const MemoryBudget& budget);
 

@@ -101,8 +101,12 @@ std::unique_ptr<net::ServedConnection> Protocols::serve_http2(
 
 std::shared_ptr<const rpc::Caller> Protocols::admit(const net::Socket& socket) {
   tls::Holder holder = socket.certificate_holder();
+  // ClientConnections lets the socket count its bytes in the connection's record.
   return api_server_.protocols().admit(
-      {socket.remote().to_string(), std::move(holder.name), std::move(holder.names)});
+      {.address = socket.remote().to_string(),
+       .user = std::move(holder.name),
+       .names = std::move(holder.names),
+       .link = std::static_pointer_cast<rpc::ConnectionRecord>(socket.accounts().bytes)});
 }
 
 }  // namespace holdfast::server

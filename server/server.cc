@@ -251,6 +251,8 @@ void Server::make_api_server() {
   api_server_->context().server.peer_encryption = &encryption_.members;
   api_server_->context().server.traffic = &transport_->traffic();
   api_server_->context().server.buffer_use = [this] { return buffer_budgets_.use(); };
+  api_server_->context().server.has_user_metrics = options_.metrics_users;
+  api_server_->context().watch_budget.set_limit(watch_budget_bytes(memory_));
   api_server_->context().member_pattern = member_pattern(options_);
   api_server_->protocols().consul = {.datacenter = options_.consul.datacenter,
                                      .user = options_.consul.user,
@@ -284,9 +286,12 @@ void Server::start_load_monitor() {
   rpc::Overload& overload = api_server_->protocols().overload;
   overload.set_connections([this] { return to_clients_.count->value(); }, to_clients_.max_connections);
   memory_release_ = std::make_unique<MemoryRelease>(*node_, *disk_.checkpoint);
-  load_monitor_ =
-      std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_, *memory_release_);
-  connections_.protect_reserve([&overload] { return !overload.allows_idle_connections(); });
+  client_monitor_ = std::make_unique<ClientMonitor>(api_server_->context(), connections_, logging_);
+  api_server_->context().server.closed_idle_connections = &client_monitor_->closed_connections();
+  load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_, *memory_release_,
+                                                *client_monitor_);
+  connections_.protect_reserve(
+      [&overload](const rpc::ConnectionRecord& record) { return !overload.may_keep(&record); });
   load_monitor_->start();
 }
 

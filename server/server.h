@@ -164,6 +164,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   PeerCheck peer_check_{options_, encryption_, logging_};
   std::unique_ptr<rpc::ApiServer> api_server_;
   std::unique_ptr<MemoryRelease> memory_release_;
+  std::unique_ptr<ClientMonitor> client_monitor_;
   std::unique_ptr<LoadMonitor> load_monitor_;
   std::unique_ptr<Promotion> promotion_;
   std::unique_ptr<MembershipRunner> membership_;

@@ -14,6 +14,7 @@
 #include "state/operations/cancel_acquire.h"
 #include "state/operations/change_auth.h"
 #include "state/operations/change_catalog.h"
+#include "state/operations/change_quota.h"
 #include "state/operations/compact_history.h"
 #include "state/operations/compare_states.h"
 #include "state/operations/correct_wall_time.h"
@@ -23,6 +24,7 @@
 #include "state/operations/edit_keys.h"
 #include "state/operations/elections.h"
 #include "state/operations/end_leases.h"
+#include "state/operations/forget_runs.h"
 #include "state/operations/grant_lease.h"
 #include "state/operations/instance_health.h"
 #include "state/operations/put.h"
@@ -32,6 +34,7 @@
 #include "state/operations/release_lock.h"
 #include "state/operations/replace_password.h"
 #include "state/operations/revoke_lease.h"
+#include "state/operations/revoke_leases.h"
 #include "state/operations/set_maintenance.h"
 #include "state/operations/time_out_waiters.h"
 #include "state/operations/tokens.h"
@@ -51,7 +54,8 @@ using Operation =
                  AnnounceMember, RaiseFeatureLevel, CompareStates, BeginEpoch, CompactHistory, BeginRestored,
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
                  lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword,
-                 ChangeCatalog, CreateSession, EditKeys, CorrectWallTime, RecordCluster>;
+                 ChangeCatalog, CreateSession, EditKeys, CorrectWallTime, RecordCluster, SetQuota,
+                 RemoveQuota, RevokeLeases, ForgetRuns>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.
@@ -59,6 +63,8 @@ struct Author {
   UserId user = {};               ///< zero: it was not logged in
   std::string name = {};          ///< of that user, for who reads the log
   std::vector<Right> reads = {};  ///< what the answer to a transaction shows, which its steps do not say
+  /// Not stored. The leases that the leader has granted to the client's account, for a client without a user.
+  lease::LeaseCounts granted = {};
 };
 
 struct Command {

@@ -46,6 +46,10 @@ constexpr std::uint16_t kTimeline = kClocks;  ///< events of instances, locks an
 constexpr std::uint16_t kLeaseOrder = kJudgedClaimsLevel;
 constexpr std::uint16_t kLargeValues = kLeaseOrder;  ///< a checkpoint stores each large value once
 constexpr std::uint16_t kRepair = kLeaseOrder;       ///< members understand raft::Repair
+constexpr std::uint16_t kQuotas = kLeaseOrder;
+/// Bulk revocation of leases, and forgetting and retention of runs.
+constexpr std::uint16_t kCleanup = kLeaseOrder;
+constexpr std::uint16_t kRevocations = kLeaseOrder;  ///< explicit revocations of tokens are recorded
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -75,9 +75,10 @@ void load_registry(registry::RegistryTable& registry, std::size_t table, RowRead
 }
 
 void load_auth(auth::AuthTable& auth, std::size_t table, RowReader& read) {
-  if (table == kUsersTable) {
+  if (table == kUsersTable || table == kRevocationsTable) {
     const UserId id(read.number());
-    return auth.load(id, read_user(read));
+    return table == kUsersTable ? auth.load(id, read_user(read))
+                                : auth.revocations().load(id, read_revocations(read));
   }
   const std::string key = read.text();
   table == kRolesTable ? auth.load(key, read_role(read)) : auth.load(key, read_token(read));
@@ -122,6 +123,13 @@ void load_timeline(timeline::Timeline::Rows& rows, std::size_t table, RowReader&
   rows.gaps.load({static_cast<timeline::Group>(number), std::move(name)}, read.time());
 }
 
+void load_tracked(Tables& tables, std::size_t table, RowReader& read) {
+  if (table < kEventsTable) return load_catalog(tables, table, read);
+  if (table < kQuotasTable) return load_timeline(tables.timeline.rows(), table, read);
+  const std::string name = read.text();
+  tables.quotas.load(name, read_quota_row(read));
+}
+
 /// Calls `visit` with the position and the rows of each TrackedTable.
 void for_each_tracked_table(Tables& tables, const auto& visit) {
   catalog::CatalogTable::Rows& rows = tables.catalog.rows();
@@ -134,6 +142,8 @@ void for_each_tracked_table(Tables& tables, const auto& visit) {
   visit(kEventsTable, tables.timeline.rows().events);
   visit(kEventGapsTable, tables.timeline.rows().gaps);
   visit(kEventMembersTable, tables.timeline.rows().members);
+  visit(kQuotasTable, tables.quotas);
+  visit(kRevocationsTable, tables.auth.revocations());
 }
 
 void load_outcome(Sessions& sessions, RowReader& read) {
@@ -307,6 +317,7 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
     case kUsersTable:
     case kRolesTable:
     case kTokensTable:
+    case kRevocationsTable:
       load_auth(auth, table, read);
       break;
     case kSessionsTable: {
@@ -338,9 +349,9 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
       break;
     }
     default:
-      if (table > kEventMembersTable)
+      if (table > kQuotasTable)
         return fail(Errc::kCorrupt, "the checkpoint has a table that this version does not know");
-      table < kEventsTable ? load_catalog(*this, table, read) : load_timeline(timeline.rows(), table, read);
+      load_tracked(*this, table, read);
   }
   return read.complete(table);
 }
@@ -436,7 +447,7 @@ Result<void> Machine::Impl::finish_loading(const ValueReader& read_value) {
   catalog_editor().finish_loading();
   registry_changes.clear();
   registry.take_former();
-  return {};
+  return measure_quotas(*this);
 }
 
 }  // namespace holdfast::state

@@ -17,7 +17,7 @@ struct MemoryUse {
   std::uint64_t history = 0;  ///< freed by compaction: rows of deleted keys, and the index of past changes
   std::uint64_t services = 0;
   std::uint64_t locks = 0;
-  std::uint64_t lock_records = 0;  ///< runs and past holders, which no request can delete
+  std::uint64_t lock_records = 0;  ///< runs and past holders
   std::uint64_t leases = 0;
   std::uint64_t sessions = 0;
   std::uint64_t auth = 0;

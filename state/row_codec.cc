@@ -231,10 +231,11 @@ void add_cells(Row& row, const lock::Waiter& waiter) {
   add(row, cell(waiter.lease.value()), cell(static_cast<std::uint64_t>(waiter.mode)), waiter.owner,
       cell(waiter.attempt), cell(waiter.since), cell(waiter.deadline), cell(waiter.user.value()));
   add_claim_cells(row, waiter);
-  add(row, leases_blob(waiter.terms.around), leases_blob(waiter.terms.inside), cell(waiter.terms.at_least));
+  add(row, leases_blob(waiter.terms.around), leases_blob(waiter.terms.inside), cell(waiter.terms.at_least),
+      cell(waiter.terms.keep));
 }
 
-void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.granted)); }
+void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.granted), cell(run.keep)); }
 
 void add_cells(Row& row, const lock::PastHolder& holder) {
   add(row, holder.lock, cell(holder.token.value()), cell(static_cast<std::uint64_t>(holder.mode)),
@@ -268,6 +269,22 @@ void add_cells(Row& row, const auth::Rights& rights) {
 }
 void add_cells(Row& row, const auth::AccessToken& token) {
   add(row, cell(token.user.value()), cell(token.lease.value()), cell(token.ends), cell(token.ends_cluster));
+}
+
+void add_cells(Row& row, const auth::Revocations& revocations) {
+  capnp::MallocMessageBuilder message(128);
+  auto out =
+      message.initRoot<schema::RevokedTokens>().initTokens(static_cast<unsigned>(revocations.tokens.size()));
+  for (unsigned i = 0; i < out.size(); ++i) {
+    out[i].setId(as_text(revocations.tokens[i].id));
+    out[i].setRevision(revocations.tokens[i].revision);
+  }
+  add(row, cell(revocations.all_before), blob_of(message));
+}
+
+void add_cells(Row& row, const Quota& quota) {
+  add_cells(row, quota.scopes);
+  add(row, cell(quota.bytes), cell(std::uint64_t{quota.warns_only}));
 }
 
 const Cell* RowReader::next() {
@@ -394,10 +411,11 @@ lock::Waiter read_waiter(RowReader& row, lock::Ticket ticket) {
   waiter.terms.around = read_leases(row);
   waiter.terms.inside = read_leases(row);
   waiter.terms.at_least = row.time();
+  waiter.terms.keep = row.time();
   return waiter;
 }
 
-lock::Run read_run(RowReader& row) { return {row.text(), row.time()}; }
+lock::Run read_run(RowReader& row) { return {row.text(), row.time(), row.time()}; }
 
 lock::PastHolder read_past_holder(RowReader& row) {
   lock::PastHolder holder{row.text(), Token(row.number()), read_mode(row), row.text(),
@@ -456,6 +474,20 @@ auth::User read_user(RowReader& row) {
 auth::Rights read_role(RowReader& row) {
   return read_cell<schema::StoredRights>(row, [](auto from) { return read_rights(from.getRights()); });
 }
+
+auth::Revocations read_revocations(RowReader& row) {
+  const auto tokens = [](auto from) {
+    std::vector<auth::Revocations::Token> found;
+    for (const auto token : from.getTokens()) {
+      if (found.size() == auth::Revocations::kMaxTokens) break;
+      found.push_back({string_of(token.getId()), token.getRevision()});
+    }
+    return found;
+  };
+  return {row.number(), read_cell<schema::RevokedTokens>(row, tokens)};
+}
+
+Quota read_quota_row(RowReader& row) { return {read_role(row), row.number(), row.number() != 0}; }
 
 auth::AccessToken read_token(RowReader& row) {
   return {UserId(row.number()), LeaseId(row.number()), row.time(), row.time()};

@@ -48,6 +48,8 @@ enum TableId : std::size_t {
   kEventsTable,
   kEventGapsTable,
   kEventMembersTable,
+  kQuotasTable,
+  kRevocationsTable,
 };
 
 // Appends the cells of the key: what a removal carries.
@@ -82,6 +84,8 @@ void add_cells(Row& row, const registry::Departure& departure);
 void add_cells(Row& row, const auth::User& user);
 void add_cells(Row& row, const auth::Rights& rights);
 void add_cells(Row& row, const auth::AccessToken& token);
+void add_cells(Row& row, const auth::Revocations& revocations);
+void add_cells(Row& row, const Quota& quota);
 void add_cells(Row& row, const timeline::Event& event);
 void add_cells(Row& row, const timeline::Member& member);
 
@@ -125,6 +129,8 @@ registry::Departure read_departure(RowReader& row);
 auth::User read_user(RowReader& row);
 auth::Rights read_role(RowReader& row);
 auth::AccessToken read_token(RowReader& row);
+auth::Revocations read_revocations(RowReader& row);
+Quota read_quota_row(RowReader& row);
 timeline::Event read_event(RowReader& row);
 
 }  // namespace holdfast::state

@@ -59,7 +59,8 @@ TableDescription lock_waiters_table() {
                        {"user", kInteger, level::kUsers}},
                       {{"around", kBytes, level::kLockModes},
                        {"inside", kBytes, level::kLockNesting},
-                       {"at_least_ms", kInteger, level::kLockNesting}});
+                       {"at_least_ms", kInteger, level::kLockNesting},
+                       {"keep_ms", kInteger, level::kCleanup}});
 }
 
 // In the order of TableId. Durable: a table or a column is only ever added, after the others, with the
@@ -163,7 +164,11 @@ std::vector<TableDescription> tables_of_later_levels() {
        1,
        level::kUsers},
       {"lock_runs",
-       {{"lock", kText}, {"once", kText}, {"owner", kText}, {"granted_ms", kInteger}},
+       {{"lock", kText},
+        {"once", kText},
+        {"owner", kText},
+        {"granted_ms", kInteger},
+        {"keep_ms", kInteger, level::kCleanup}},
        2,
        level::kLockModes},
       {"lock_past",
@@ -229,6 +234,20 @@ std::vector<TableDescription> timeline_tables() {
   };
 }
 
+std::vector<TableDescription> sharing_tables() {
+  using enum ColumnType;
+  return {
+      {"quotas",
+       {{"name", kText}, {"scopes", kBytes}, {"bytes", kInteger}, {"warn", kInteger}},
+       1,
+       level::kQuotas},
+      {"revocations",
+       {{"user", kInteger}, {"all_before", kInteger}, {"tokens", kBytes}},
+       1,
+       level::kRevocations},
+  };
+}
+
 }  // namespace
 
 const std::vector<TableDescription>& table_descriptions() {
@@ -237,6 +256,7 @@ const std::vector<TableDescription>& table_descriptions() {
     for (TableDescription& later : tables_of_later_levels()) all.push_back(std::move(later));
     for (TableDescription& later : catalog_tables()) all.push_back(std::move(later));
     for (TableDescription& later : timeline_tables()) all.push_back(std::move(later));
+    for (TableDescription& later : sharing_tables()) all.push_back(std::move(later));
     return all;
   }();
   return descriptions;

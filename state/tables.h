@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "base/tracked_table.h"
 #include "config/config_table.h"
 #include "config/lock_delays.h"
 #include "lease/lease_table.h"
@@ -20,6 +21,7 @@
 #include "state/epochs.h"
 #include "state/feature_level.h"
 #include "state/history_marks.h"
+#include "state/quotas.h"
 #include "state/sessions.h"
 #include "state/timeline/timeline.h"
 #include "state/wall_corrections.h"
@@ -103,6 +105,7 @@ struct Tables {
   lock::LockTable locks;
   auth::AuthTable auth;
   Sessions sessions;
+  TrackedTable<std::string, Quota> quotas;  ///< changed only through state/quotas.h
   timeline::Timeline timeline;
 
   std::map<MemberId, MemberAddress, std::less<>> members;

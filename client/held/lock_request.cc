@@ -22,6 +22,7 @@ struct AcquireRecord {
     std::vector<LeaseId> around;
     std::vector<LeaseId> inside;
     milliseconds at_least;
+    milliseconds keep;
   };
 
   std::string lock;
@@ -86,7 +87,7 @@ Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request
                              claim.attempt,
                              options.also,
                              {options.permits, options.lock_delay, options.once, request.value.value_or(""),
-                              request.around, request.inside, options.at_least},
+                              request.around, request.inside, options.at_least, options.keep},
                              claim.sequence};
   write_lock_request(record, message.initAcquire());
   auto exchange = ask_for_outcome<LockGrant>(kj::mv(message), [](schema::Locks::Grant::Reader grant) {

@@ -122,6 +122,7 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
 
   std::uint64_t received() const override { return received_; }
   bool owes_answers() const override;
+  bool has_open_requests() const override { return !requests_.empty() || owes_answers(); }
   void stop() override;
   /// Rejects the largest requests first. The other streams continue.
   bool reject_partial_requests(std::size_t bytes) override;

@@ -14,15 +14,19 @@ namespace holdfast::node {
 
 namespace {
 
-// A session is an ordinary lease, so it can be recognized only by its short TTL. The library asks for 30 s.
-constexpr milliseconds kMaxSessionTtl = std::chrono::seconds(30);
+// A health report with such a note adds less than a tenth to its instance.
+constexpr std::size_t kShortNoteBytes = 128;
 
 constexpr MemoryDemand kAlwaysAdmitted{MemoryPriority::kEssential, 0};
 
 /// Declares the demand of every operation, transaction step and catalog edit.
 class DemandEstimator {
  public:
-  DemandEstimator(const state::Tables& tables, UserId author) : tables_(tables), author_(author) {}
+  DemandEstimator(const state::Tables& tables, const state::Command& command, std::vector<NamedDemand>* named)
+      : tables_(tables),
+        author_(command.author ? command.author->user : UserId()),
+        now_(std::max(command.time, tables.time)),
+        named_(named) {}
 
   /// If the compiler selects this overload, declare the demand of the new operation below.
   template <typename Operation>
@@ -31,13 +35,12 @@ class DemandEstimator {
   // --- Keys
 
   MemoryDemand operator()(const config::Put& put) const {
-    return put_demand(tables_.config.find(put.key), put.key.size(), put.value.size(), bool(put.lease));
+    return put_demand(tables_.config.find(put.key), put.key, put.value.size(), bool(put.lease));
   }
 
   MemoryDemand operator()(const state::PutStep& put) const {
     const config::KeyValue* const old = tables_.config.find(put.key);
-    return put_demand(old, put.key.size(),
-                      put.keep_value && old != nullptr ? old->value().size() : put.value.size(),
+    return put_demand(old, put.key, put.keep_value && old != nullptr ? old->value().size() : put.value.size(),
                       bool(put.keep_lease && old != nullptr ? old->lease() : put.lease));
   }
 
@@ -55,7 +58,9 @@ class DemandEstimator {
     MemoryDemand sum;
     for (const state::KeyEdit& edit : request.edits) {
       if (!edit.is_put()) continue;
-      MemoryDemand put = put_demand(tables_.config.find(edit.key), edit.key.size(), edit.value.size(), false);
+      MemoryDemand put =
+          put_demand(tables_.config.find(edit.key), edit.key, edit.value.size(), false,
+                     edit.verb == state::KeyEdit::Verb::kLock || edit.verb == state::KeyEdit::Verb::kUnlock);
       // Releasing a key also overwrites its value. Only a larger value can be rejected.
       if (edit.verb == state::KeyEdit::Verb::kUnlock && put.priority == MemoryPriority::kUpkeep)
         put.priority = MemoryPriority::kEssential;
@@ -75,12 +80,15 @@ class DemandEstimator {
   MemoryDemand operator()(const state::RegisterInstance& request) const {
     const registry::Instance* const old = tables_.registry.find(request.service, request.instance.id);
     const std::size_t bytes = registered_bytes(request, old);
-    if (old == nullptr) return {MemoryPriority::kData, bytes};
-    return growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old), bytes);
+    const MemoryDemand demand =
+        old == nullptr ? MemoryDemand{MemoryPriority::kData, bytes}
+                       : growth(MemoryPriority::kClaim, registry::memory_bytes(request.service, *old), bytes);
+    charge({Right::Kind::kServices, request.service, demand.bytes, true});
+    return demand;
   }
 
   MemoryDemand operator()(const state::MarkInstance& mark) const {
-    if (mark.note.empty()) return kAlwaysAdmitted;
+    if (mark.note.size() <= kShortNoteBytes) return kAlwaysAdmitted;
     const registry::Instance* const old = tables_.registry.find(mark.service, mark.id);
     if (old == nullptr) return kAlwaysAdmitted;
     const auto share = std::ranges::find(old->shares, mark.lease, &registry::Share::lease);
@@ -116,6 +124,7 @@ class DemandEstimator {
       const auto old = tables_.catalog.service({node, service.id});
       if (old) priority = MemoryPriority::kClaim;
       bytes += 2 * added_bytes(old, service);  // the registry has a second copy
+      charge({Right::Kind::kServices, service.name, added_bytes(old, service), true});
     }
     for (const catalog::Check& check : request.checks)
       bytes += added_bytes(tables_.catalog.check({node, check.id}), check);
@@ -145,7 +154,7 @@ class DemandEstimator {
 
   MemoryDemand operator()(const lock::Acquire& acquire) const {
     const lock::LockTable::Claim* const claim = tables_.locks.claim_of(acquire.lock, acquire.lease);
-    if (claim == nullptr) return {MemoryPriority::kClaim, lock::memory_bytes(acquire)};
+    if (claim == nullptr) return new_claim_demand(acquire);
     // A client repeats the request for a claim that it has, for example after a failover.
     if (claim->holds || !acquire.queue) return kAlwaysAdmitted;
     const lock::Waiter& old = *tables_.locks.find(acquire.lock)->queue.find(claim->number);
@@ -184,11 +193,12 @@ class DemandEstimator {
   MemoryDemand operator()(const state::TimeOutWaiters&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const lock::Unlock&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const lock::Downgrade&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::ForgetRuns&) const { return kAlwaysAdmitted; }
 
   // --- Leases and authentication
 
   MemoryDemand operator()(const state::GrantLease& grant) const {
-    const bool may_be_session = !grant.id && grant.ttl <= kMaxSessionTtl;
+    const bool may_be_session = !grant.id && grant.ttl <= lease::kMaxSessionTtl;
     if (is_administrator(author_)) {
       return {may_be_session ? MemoryPriority::kEssential : MemoryPriority::kUpkeep,
               lease::kLeaseMemoryBytes};
@@ -208,12 +218,17 @@ class DemandEstimator {
 
   // These operations free memory, or replace one password hash with another.
   MemoryDemand operator()(const state::RevokeLease&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::RevokeLeases&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::EndLeases&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::EndToken&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::RevokeToken&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::ReplacePassword&) const { return kAlwaysAdmitted; }
 
   // --- The cluster
+
+  // An administrator needs these operations to contain a leak, and the number of quotas is limited.
+  MemoryDemand operator()(const state::SetQuota&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::RemoveQuota&) const { return kAlwaysAdmitted; }
 
   // Only members propose these operations, and each stores at most one small record.
   MemoryDemand operator()(const state::AnnounceMember&) const { return kAlwaysAdmitted; }
@@ -233,14 +248,33 @@ class DemandEstimator {
     return {std::min(one.priority, other.priority), one.bytes + other.bytes};
   }
 
-  MemoryDemand put_demand(const config::KeyValue* old, std::size_t key_bytes, std::size_t value_bytes,
-                          bool has_lease) const {
+  void charge(const NamedDemand& demand) const {
+    if (named_ != nullptr && demand.bytes > 0) named_->push_back(demand);
+  }
+
+  MemoryDemand new_claim_demand(const lock::Acquire& acquire) const {
+    const std::size_t bytes = lock::memory_bytes(acquire);
+    if (named_ == nullptr) return {MemoryPriority::kClaim, bytes};
+    // A new run replaces expired runs, and a recorded run is rejected when the command is applied.
+    const lock::Runs& runs = tables_.locks.runs();
+    const bool adds_run = !acquire.terms.once.empty() && !runs.has_expired(now_) &&
+                          runs.find(acquire.lock, acquire.terms.once, now_) == nullptr;
+    const std::size_t each = bytes / (1 + acquire.also.size());
+    charge({Right::Kind::kLocks, acquire.lock, each, !adds_run});
+    for (const std::string& other : acquire.also) charge({Right::Kind::kLocks, other, each, true});
+    return {MemoryPriority::kClaim, bytes};
+  }
+
+  MemoryDemand put_demand(const config::KeyValue* old, std::string_view key, std::size_t value_bytes,
+                          bool has_lease, bool is_lock = false) const {
+    const std::size_t key_bytes = key.size();
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
     const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease, tables_);
     // Any user can overwrite a value with one as large, so the comparison leaves out the user's name.
     const bool is_larger =
         old == nullptr || config::memory_bytes(key_bytes, value_bytes, has_lease) >
                               config::memory_bytes(key_bytes, old->value().size(), bool(old->lease()));
+    if (is_larger) charge({Right::Kind::kKeys, key, after - std::min(before, after), has_lease || is_lock});
     return {is_larger ? MemoryPriority::kData : MemoryPriority::kUpkeep,
             after - std::min(before, after) + config::kHistoryStepBytes};
   }
@@ -272,6 +306,8 @@ class DemandEstimator {
 
   const state::Tables& tables_;
   const UserId author_;
+  const ClusterTime now_;
+  std::vector<NamedDemand>* const named_;
 };
 
 }  // namespace
@@ -284,9 +320,9 @@ std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool h
          (is_large ? config::uncounted_bytes(value_bytes) : 0);
 }
 
-MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables) {
-  return std::visit(DemandEstimator(tables, command.author ? command.author->user : UserId()),
-                    command.operation);
+MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables,
+                           std::vector<NamedDemand>* named) {
+  return std::visit(DemandEstimator(tables, command, named), command.operation);
 }
 
 }  // namespace holdfast::node

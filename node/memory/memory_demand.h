@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
+#include <vector>
 
 #include "state/command.h"
 #include "state/tables.h"
@@ -26,6 +28,18 @@ struct MemoryDemand {
 std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
                           const state::Tables& tables);
 
-MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables);
+/// The growth of one key, service or lock.
+struct NamedDemand {
+  Right::Kind kind;
+  std::string_view name;  ///< points into the command
+  std::size_t bytes;
+  /// True for what a working program needs in order to lock and to register: claims, instances and leased
+  /// keys.
+  bool is_claim;
+};
+
+/// `named`: if not null, receives the growth of each name.
+MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables,
+                           std::vector<NamedDemand>* named = nullptr);
 
 }  // namespace holdfast::node

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/limits.h"
+#include "base/text.h"
 #include "node/memory/memory_demand.h"
 #include "raft/quorum.h"
 
@@ -38,12 +39,36 @@ constexpr std::array<Threshold, 3> kThresholds{{
 // Up to this size, the limit on the number of past holders bounds their memory well enough.
 constexpr std::size_t kShortLockNamesBytes = 256;
 
-std::string mebibytes(std::uint64_t bytes) {
-  const std::uint64_t tenths = bytes / (limits::kMiB / 10);
-  const bool is_whole = tenths >= 100 || tenths % 10 == 0;
-  return (is_whole ? std::to_string(bytes / limits::kMiB)
-                   : std::to_string(tenths / 10) + "." + std::to_string(tenths % 10)) +
-         " MiB";
+// An account may always have this many write sessions, and as many logins.
+constexpr std::size_t kGuaranteedLeases = 4;
+// While memory is low, the leases of each kind of an account may still use this much.
+constexpr std::uint64_t kLeaseAllowancePercent = 2;
+
+/// The leases that the author's account has of the kind that a command adds.
+struct HeldLeases {
+  std::size_t count;
+  std::size_t bytes_each;
+  const char* kind;
+  bool is_guaranteed;  ///< clients need this kind to clean up
+};
+
+std::optional<HeldLeases> held_leases(const state::Command& command, const state::Tables& tables) {
+  if (!command.author) return std::nullopt;
+  if (const auto* const token = std::get_if<state::AddToken>(&command.operation)) {
+    if (token->password_hash.empty()) return std::nullopt;
+    return HeldLeases{tables.auth.logins_of(tables.auth.id_of(token->user)),
+                      auth::kTokenMemoryBytes + lease::kLeaseMemoryBytes, "logins", true};
+  }
+  const auto* const grant = std::get_if<state::GrantLease>(&command.operation);
+  const auto* const session = std::get_if<state::CreateSession>(&command.operation);
+  if (grant == nullptr && session == nullptr) return std::nullopt;
+  const bool has_owner = command.author->user && tables.auth.mode() != auth::Mode::kOff;
+  const lease::LeaseCounts held =
+      has_owner ? tables.leases.counts_of(command.author->user) : command.author->granted;
+  if ((grant != nullptr ? grant->ttl : session->lease_ttl) > lease::kMaxSessionTtl)
+    return HeldLeases{held.long_lived, lease::kLeaseMemoryBytes, "leases with a TTL above 30s", false};
+  return HeldLeases{held.short_lived, lease::kLeaseMemoryBytes, "leases with a TTL of up to 30s",
+                    grant != nullptr && !grant->id};
 }
 
 }  // namespace
@@ -88,13 +113,20 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_
   const MemoryDemand demand = memory_demand(command, machine_.tables());
   if (demand.priority == MemoryPriority::kEssential) return demand.bytes;
   const Threshold& threshold = kThresholds.at(static_cast<std::size_t>(demand.priority));
+  const std::optional<HeldLeases> held = held_leases(command, machine_.tables());
   Result<void> allowed;
-  if (used >= percent(threshold.percent)) {
+  if (held && exceeds_share(held->count * held->bytes_each, used)) {
+    allowed = fail(Errc::kDiskFull, describe(used) + ", and this client's account already has " +
+                                        std::to_string(held->count) + " " + held->kind +
+                                        "; reuse or revoke them, or raise --max-memory");
+  } else if (held && held->is_guaranteed && held->count < kGuaranteedLeases && !is_stalled) {
+    return demand.bytes;
+  } else if (used >= percent(threshold.percent)) {
     allowed = fail(Errc::kDiskFull,
                    describe(used) + "; " + threshold.rejected +
                        " are rejected, but reads, deletes, renewals and releases still work; " + advice(use));
   } else if (used + demand.bytes > percent(threshold.percent + kOvershootPercent)) {
-    allowed = fail(Errc::kDiskFull, describe(used) + ", and this write needs " + mebibytes(demand.bytes) +
+    allowed = fail(Errc::kDiskFull, describe(used) + ", and this write needs " + size_text(demand.bytes) +
                                         " more; " + advice(use));
   } else if (is_stalled) {
     allowed = fail(Errc::kOverloaded, "recent writes fill the memory of " + name_ +
@@ -108,17 +140,26 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_
   return fail(std::move(allowed).error());
 }
 
-/// No request can delete runs or past holders, so they must not be able to fill the quota.
+/// An account can take at most half of the memory that the others leave, so the largest account is rejected
+/// first.
+bool MemoryQuota::exceeds_share(std::uint64_t held_bytes, std::uint64_t used) const {
+  return used >= percent(kWarningPercent) && held_bytes >= percent(kLeaseAllowancePercent) &&
+         used + held_bytes >= percent(100);
+}
+
+/// Runs and past holders outlive their clients, so they must not be able to fill the quota.
 Result<void> MemoryQuota::check_lock_records(const lock::Acquire& acquire,
                                              const state::MemoryUse& use) const {
   if (use.lock_records < percent(kMaxLockRecordPercent)) return {};
   const bool adds_run = !acquire.terms.once.empty() && !machine_.locks().runs().has_expired(machine_.time());
   if (!adds_run && acquire.lock.size() + acquire.owner.size() <= kShortLockNamesBytes) return {};
   return fail(Errc::kDiskFull,
-              "the records of --once runs and past lock holders use " + mebibytes(use.lock_records) +
+              "the records of --once runs and past lock holders use " + size_text(use.lock_records) +
                   ", at least half of what the memory limit of " + smallest_member_ +
                   " allows for the state; claims with --once, or with a name and owner longer than " +
-                  std::to_string(kShortLockNamesBytes) + " bytes, are rejected; raise --max-memory");
+                  std::to_string(kShortLockNamesBytes) +
+                  " bytes, are rejected; find the runs with holdfast usage, and remove them with holdfast "
+                  "runs forget");
 }
 
 void MemoryQuota::review() {
@@ -150,23 +191,28 @@ bool MemoryQuota::has_too_much_history() const {
 
 MemoryStatus MemoryQuota::status() const {
   MemoryStatus status{own_.process_bytes, smallest_.quota_bytes, state::memory_use(machine_.tables()), {}};
+  status.max_lock_record_bytes = percent(kMaxLockRecordPercent);
   const std::uint64_t used = status.use.total();
-  if (smallest_.quota_bytes == 0 || used < percent(kWarningPercent)) return status;
+  if (smallest_.quota_bytes == 0) return status;
+  // The history is halved when it equals the free memory, which leaves it at a third of the free memory.
+  status.limits_history =
+      status.use.history >= percent(kMinHistoryPercent) && used + 4 * status.use.history >= percent(100);
+  if (used < percent(kWarningPercent)) return status;
   const char* const effect = used >= percent(100) ? ", so new data is rejected; " : "; ";
   status.warning = Condition{"low_memory", describe(used) + effect + advice(status.use)};
   return status;
 }
 
 std::string MemoryQuota::describe(std::uint64_t used_bytes) const {
-  return "the state uses " + mebibytes(used_bytes) + " of the " + mebibytes(smallest_.quota_bytes) +
-         " that the memory limit of " + smallest_member_ + " (" + mebibytes(smallest_.process_bytes) +
+  return "the state uses " + size_text(used_bytes) + " of the " + size_text(smallest_.quota_bytes) +
+         " that the memory limit of " + smallest_member_ + " (" + size_text(smallest_.process_bytes) +
          ") allows";
 }
 
 std::string MemoryQuota::advice(const state::MemoryUse& use) const {
   const std::string compact =
       use.history >= percent(kMinHistoryPercent)
-          ? "run holdfast compact to free " + mebibytes(use.history) + " of key history, "
+          ? "run holdfast compact to free " + size_text(use.history) + " of key history, "
           : "";
   return compact + "find data to delete with holdfast usage, or raise --max-memory";
 }

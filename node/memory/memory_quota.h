@@ -22,6 +22,8 @@ namespace holdfast::node {
 ///     0 ------------ 80% ------------ 100% ------------ 110% ------------ 120% of the quota
 ///                    warning          rejects kData     and kClaim        and kUpkeep
 ///
+/// From the warning on, an account with many leases or logins gets no further ones.
+///
 /// Ref: docs/internals/decisions/0062-memory-quota.md
 class MemoryQuota {
  public:
@@ -48,6 +50,7 @@ class MemoryQuota {
 
  private:
   std::uint64_t percent(std::uint64_t number) const { return smallest_.quota_bytes / 100 * number; }
+  bool exceeds_share(std::uint64_t held_bytes, std::uint64_t used) const;
   Result<void> check_lock_records(const lock::Acquire& acquire, const state::MemoryUse& use) const;
   std::string describe(std::uint64_t used_bytes) const;
   std::string advice(const state::MemoryUse& use) const;

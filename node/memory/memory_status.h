@@ -15,6 +15,8 @@ struct MemoryStatus {
   /// Set while the state is close to the quota. It is not one of Node::conditions(), because all members hold
   /// the same state and would fail their health checks together.
   std::optional<Condition> warning;
+  std::uint64_t max_lock_record_bytes = 0;  ///< 0: no limit
+  bool limits_history = false;              ///< the key history is about as large as the free memory allows
 };
 
 }  // namespace holdfast::node

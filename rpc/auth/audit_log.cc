@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "auth/token_id.h"
 #include "rpc/auth/gate.h"
 
 namespace holdfast::rpc {
@@ -69,6 +70,7 @@ void AuditLog::record(WallTime time, const Origin& origin, const Request& reques
   AuditLine line(line_, time);
   line.text("user", user);
   if (!caller.user.empty() && origin.protocol != Protocol::kDns) line.text("certificate", caller.user);
+  if (!caller.token_hash.empty()) line.text("credential", auth::token_id(caller.token_hash));
   const bool is_proxied = !caller.client.empty() && origin.protocol != Protocol::kDns;
   line.text("address", is_proxied || origin.protocol == Protocol::kDns ? caller.client : caller.address);
   if (is_proxied) line.text("proxy", caller.address);

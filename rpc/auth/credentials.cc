@@ -14,10 +14,7 @@ namespace holdfast::rpc {
 
 namespace {
 
-/// Above this number of tokens, each new login costs a hash. The hash rate then limits how fast a client that
-/// logs in for every request can add tokens.
-constexpr std::size_t kMaxTokensForCachedLogins = limits::kMaxTokens / 2;
-
+constexpr std::size_t kCachedLoginsPerUser = 100;
 constexpr Duration kMaxOptionalBarrier = std::chrono::seconds(1);
 
 /// A call that waits for password hashes.
@@ -134,6 +131,14 @@ void log_in_locally(PasswordCall& call, const std::string& user, const std::stri
   call.pending.end(Answer(issued_token(call.gate, token)));
 }
 
+/// Each further login of such a user costs a hash, which limits how fast a client that logs in for every
+/// request can add tokens. A user may have as many logins as there is room left, so other users are not
+/// slowed down.
+bool has_too_many_logins(const auth::AuthTable& table, const std::string& user) {
+  const std::size_t logins = table.logins_of(table.id_of(user));
+  return logins >= kCachedLoginsPerUser && logins + table.tokens().size() >= limits::kMaxTokens;
+}
+
 void log_in(const SharedPasswordCall& call, const LogIn& login) {
   if (call->table().mode() == auth::Mode::kOff) return call->pending.end(state::auth_off());
   if (auto able = check_secrets(call->gate); !able) return call->pending.end(fail(able.error()));
@@ -145,8 +150,7 @@ void log_in(const SharedPasswordCall& call, const LogIn& login) {
                 gate.passwords().fingerprint(hash, login.password);
   }
   // A remembered login is returned only after the verification, so that the rate limit covers the lookup.
-  const bool always_hash =
-      call->table().tokens().size() >= kMaxTokensForCachedLogins && !gate.find_login(reuse_key);
+  const bool always_hash = has_too_many_logins(call->table(), login.user) && !gate.find_login(reuse_key);
   verify_password(call, login.user, login.password, always_hash,
                   [call, user = login.user, is_local = login.serializable, hash, reuse_key](bool is_correct) {
                     if (!is_correct) return call->pending.end(reject_login(*call, user));

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <chrono>
 
+#include "auth/token_id.h"
 #include "base/text.h"
 #include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
@@ -66,7 +67,8 @@ std::shared_ptr<const Caller> Gate::with_token(const std::shared_ptr<const Calle
                                                      .token_hash = hash_of(token),
                                                      .token_index = Index(index),
                                                      .lasts = lasts,
-                                                     .client = caller->client});
+                                                     .client = caller->client,
+                                                     .link = caller->link});
   if (lasts) return shown;
   caller->last_token = token;
   return caller->with_last_token = shown;
@@ -90,6 +92,7 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
   if (caller.token_hash.empty()) return user_of(caller);
   if (const auth::AccessToken* const token = find_token(caller.token_hash)) {
     caller.proven = token->user;
+    caller.proven_at = table().revision();
     if (token->lease && options.reach == Reach::kCluster) renew(token->lease);
     return caller.proven;
   }
@@ -98,9 +101,15 @@ UserId Gate::identify(const CallOptions& options, const Request& request) {
     const auto local = local_logins_.find(caller.token_hash);
     if (local != local_logins_.end() && is_valid(local->second)) return local->second.user;
   }
-  const bool outlasts =
-      accepted == Credentials::kExpiredToken || (caller.lasts && route_of(request).is_read());
+  const bool outlasts = accepted == Credentials::kExpiredToken ||
+                        (caller.lasts && route_of(request).is_read() && !is_revoked(caller));
   return outlasts ? caller.proven : UserId();
+}
+
+bool Gate::is_revoked(const Caller& caller) const {
+  const auth::Revocations* const revocations = table().revocations().find(caller.proven);
+  return revocations != nullptr && find_token(caller.token_hash) == nullptr &&
+         revocations->covers(auth::token_id(caller.token_hash), caller.proven_at);
 }
 
 Result<void> Gate::check(const Caller& caller, UserId user, const Request& request) {
@@ -117,6 +126,8 @@ Result<void> Gate::check(const Caller& caller, UserId user, const Request& reque
 
 Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use> uses) const {
   if (table().mode() == auth::Mode::kOff) return {};
+  if (is_revoked(caller))
+    return fail(Errc::kInvalidToken, "the token was revoked; log in again, or use another token");
   Result<void> allowed = decide(caller, user, uses);
   return allowed || is_enforced(allowed.error()) ? allowed : Result<void>();
 }

@@ -42,6 +42,8 @@ class Gate {
   /// again.
   std::shared_ptr<const Caller> with_token(const std::shared_ptr<const Caller>& caller,
                                            std::string_view token, bool lasts = false) const;
+  /// Returns: null if the token is unknown or has ended.
+  const auth::AccessToken* find_token(const std::string& hash) const;
   /// Zero: nobody. A token counts before a certificate.
   UserId user_of(const Caller& caller) const;
   /// The same for a call, which renews the login. Keepalives, and the reads of a stream or a wait, outlast
@@ -49,7 +51,8 @@ class Gate {
   UserId identify(const CallOptions& options, const Request& request);
   /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
   Result<void> check(const Caller& caller, UserId user, const Request& request);
-  /// The same for an open watch, which the warn list tracks separately.
+  /// The same for an open watch, which the warn list tracks separately. The watch outlasts its token, unless
+  /// the token is revoked.
   Result<void> check(const Caller& caller, UserId user, std::span<const Use> uses) const;
   /// The names that the user may see in a list. Valid until the next change of a role.
   auth::NameRanges readable(UserId user, Right::Kind kind) const;
@@ -79,7 +82,8 @@ class Gate {
   };
 
   bool is_valid(const LocalLogin& login) const;
-  const auth::AccessToken* find_token(const std::string& hash) const;
+  /// Whether the caller's token has ended, and an explicit revocation covers it.
+  bool is_revoked(const Caller& caller) const;
   std::string hash_of(std::string_view token) const;
   void renew(LeaseId login);
   void renew_held();

@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::size_t kMaxPendingAttempts = 8192;
 constexpr std::size_t kMaxAttemptsPerHost = 4096;
+constexpr std::size_t kMaxAttemptsPerUser = 4096;
 constexpr std::size_t kMaxAttemptsPerSource = 2048;
 constexpr std::size_t kMaxVerdicts = 4096;
 constexpr std::size_t kAttemptsPerSlice = 64;
@@ -40,19 +41,20 @@ void PasswordQueue::verify(Check check) {
 void PasswordQueue::hash(Attempt attempt, Callback<void(Result<std::string>)> done) {
   const Source source = attempt.source;
   if (!reserve(source)) return done(too_many_attempts());
-  hashes_.add(source.host, [this, attempt = std::move(attempt), done = std::move(done)]() mutable {
-    release(attempt.source);
-    if (!is_live(attempt)) {
-      done(too_many_attempts());
-      return false;
-    }
-    secrets_->hash_password(attempt.password,
-                            [this, hashed = std::move(done)](Result<std::string> result) mutable {
-                              hashed(std::move(result));
-                              hashes_.done();
-                            });
-    return true;
-  });
+  hashes_.add(source.host, source.user,
+              [this, attempt = std::move(attempt), done = std::move(done)]() mutable {
+                release(attempt.source);
+                if (!is_live(attempt)) {
+                  done(too_many_attempts());
+                  return false;
+                }
+                secrets_->hash_password(attempt.password,
+                                        [this, hashed = std::move(done)](Result<std::string> result) mutable {
+                                          hashed(std::move(result));
+                                          hashes_.done();
+                                        });
+                return true;
+              });
 }
 
 std::string PasswordQueue::fingerprint(const std::string& stored_hash, const std::string& password) const {
@@ -69,9 +71,11 @@ std::uint64_t PasswordQueue::failures(const Source& source) const {
 
 bool PasswordQueue::has_capacity(const Source& source) const {
   const auto host = pending_by_host_.find(source.host);
+  const auto user = pending_by_user_.find(source.user);
   const auto queue = queues_.find(source);
   return pending_ < kMaxPendingAttempts &&
          (host == pending_by_host_.end() || host->second < kMaxAttemptsPerHost) &&
+         (user == pending_by_user_.end() || user->second < kMaxAttemptsPerUser) &&
          (queue == queues_.end() || queue->second.waiting.size() < kMaxAttemptsPerSource);
 }
 
@@ -86,12 +90,14 @@ bool PasswordQueue::reserve(const Source& source) {
   }
   ++pending_;
   ++pending_by_host_[source.host];
+  ++pending_by_user_[source.user];
   return true;
 }
 
 void PasswordQueue::release(const Source& source) {
   --pending_;
   if (--pending_by_host_.at(source.host) == 0) pending_by_host_.erase(source.host);
+  if (--pending_by_user_.at(source.user) == 0) pending_by_user_.erase(source.user);
 }
 
 bool PasswordQueue::is_live(Attempt& attempt) const {
@@ -138,25 +144,27 @@ void PasswordQueue::compute(Check check, VerdictKey key) {
   // include the correct password. Such an attempt is a guess even if no hash is computed.
   const bool was_compared = has_verdicts(source);
   queues_.at(source).is_hashing = true;
-  hashes_.add(source.host, [this, was_compared, check = std::move(check), key = std::move(key)]() mutable {
-    if (!is_live(check.attempt)) {
-      if (was_compared) count_guess(key.first);
-      finish(check, too_many_attempts());
-      resume(key.first);
-      return false;
-    }
-    const std::string password = check.attempt.password;
-    const std::string stored_hash = check.stored_hash;
-    secrets_->verify_password(password, stored_hash,
-                              [this, key, running = std::move(check)](Result<bool> is_correct) mutable {
-                                if (is_correct) cache(key, *is_correct);
-                                if (!is_correct.value_or(false)) count_guess(key.first);
-                                finish(running, std::move(is_correct));
-                                resume(key.first);
-                                hashes_.done();
-                              });
-    return true;
-  });
+  hashes_.add(source.host, source.user,
+              [this, was_compared, check = std::move(check), key = std::move(key)]() mutable {
+                if (!is_live(check.attempt)) {
+                  if (was_compared) count_guess(key.first);
+                  finish(check, too_many_attempts());
+                  resume(key.first);
+                  return false;
+                }
+                const std::string password = check.attempt.password;
+                const std::string stored_hash = check.stored_hash;
+                secrets_->verify_password(
+                    password, stored_hash,
+                    [this, key, running = std::move(check)](Result<bool> is_correct) mutable {
+                      if (is_correct) cache(key, *is_correct);
+                      if (!is_correct.value_or(false)) count_guess(key.first);
+                      finish(running, std::move(is_correct));
+                      resume(key.first);
+                      hashes_.done();
+                    });
+                return true;
+              });
 }
 
 void PasswordQueue::finish(Check& check, Result<bool> is_correct) {

@@ -109,6 +109,7 @@ class PasswordQueue {
   std::map<Source, SourceQueue> queues_;
   std::size_t pending_ = 0;  // attempts in queues_ and hashes_
   std::map<std::string, std::size_t> pending_by_host_;
+  std::map<std::string, std::size_t> pending_by_user_;
   std::map<VerdictKey, Verdict> verdicts_;
   std::map<Source, Failures> failures_;  // bounded: each entry needs a recent hash or a cached verdict
   std::unique_ptr<Loop::Timer> sweep_;

@@ -104,10 +104,13 @@ struct ListTokensMethod : Translation<&Auth::Client::listTokensRequest, ListToke
 };
 
 struct RevokeTokenMethod : Translation<&Auth::Client::revokeTokenRequest, state::RevokeToken> {
-  static Request read(Params::Reader in) { return {string_of(in.getUser()), string_of(in.getId())}; }
+  static Request read(Params::Reader in) {
+    return {string_of(in.getUser()), string_of(in.getId()), in.getEnded()};
+  }
   static void write(const Request& asked, Params::Builder out) {
     out.setUser(as_text(asked.user));
     out.setId(as_text(asked.id));
+    out.setEnded(asked.may_have_ended);
   }
 };
 

@@ -24,6 +24,7 @@ void write_caller(const Caller& caller, schema::Caller::Builder out) {
   if (!caller.token_hash.empty()) {
     out.setTokenHash(as_data(caller.token_hash));
     out.setProven(caller.proven.value());
+    out.setProvenAt(caller.proven_at);
     out.setLasts(caller.lasts);
   }
   if (caller.user.empty() && caller.names.empty()) return;
@@ -32,14 +33,13 @@ void write_caller(const Caller& caller, schema::Caller::Builder out) {
 }
 
 Caller read_caller(schema::Caller::Reader in) {
-  return {string_of(in.getAddress()),
-          string_of(in.getUser()),
-          read_texts(in.getNames()),
-          0,
-          string_of(in.getTokenHash()),
-          {},
-          in.getLasts(),
-          UserId(in.getProven())};
+  return {.address = string_of(in.getAddress()),
+          .user = string_of(in.getUser()),
+          .names = read_texts(in.getNames()),
+          .token_hash = string_of(in.getTokenHash()),
+          .lasts = in.getLasts(),
+          .proven = UserId(in.getProven()),
+          .proven_at = in.getProvenAt()};
 }
 
 }  // namespace

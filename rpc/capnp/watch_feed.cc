@@ -115,9 +115,13 @@ kj::Promise<OpenedFeed> feed_of(kj::Promise<Result<Answer>> opening, const Posit
 
 kj::Promise<OpenedFeed> open_feed(ProtocolContext& context, WatchKeys request, const CallOptions& options) {
   if (request.options.from) return feed_of<KeysFeed>(ask(context, std::move(request), options));
+  // A watch that waits for its start revision takes as much memory as an open watch.
+  auto charge = context.watch_budget.reserve(options, request.name_bytes(), WatchBudget::Priority::kNormal);
+  if (!charge) return OpenedFeed(fail(std::move(charge).error()));
   return ask(context, NewestRevision{}, options)
-      .then([&context, request = std::move(request),
-             options](Result<Answer> found) mutable -> kj::Promise<OpenedFeed> {
+      .then([&context, request = std::move(request), options,
+             charge = *std::move(charge)](Result<Answer> found) mutable -> kj::Promise<OpenedFeed> {
+        charge.reset();
         if (!found) return OpenedFeed(fail(std::move(found.error())));
         const auto& newest = std::get<Position>(*found);
         request.options.from = newest.revision.next();

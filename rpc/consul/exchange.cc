@@ -149,7 +149,8 @@ CallOptions Exchange::call_options() const {
     options.caller = std::make_shared<const Caller>(Caller{.address = caller.address,
                                                            .user = default_user,
                                                            .connection = caller.connection,
-                                                           .client = caller.client});
+                                                           .client = caller.client,
+                                                           .link = caller.link});
   }
   return options;
 }

@@ -65,6 +65,8 @@ GrpcCall::GrpcCall(GrpcService& service, net::Http2Stream& stream, const Method&
 }
 
 GrpcCall::~GrpcCall() {
+  if (range_ && invocation_.trace)
+    invocation_.context.slow_calls.response_sent(*invocation_.trace, invocation_.context.loop.now());
   work_.reset();
   service_.waiting().erase(this);
   service_.queued(-static_cast<std::ptrdiff_t>(queued() + backlog_bytes_),
@@ -175,7 +177,7 @@ void GrpcCall::send(const pb::RangeResponse& rest, std::vector<config::KeyValue>
 void GrpcCall::send(const google::protobuf::Message& rest, std::shared_ptr<WatchEvents> events) {
   if (ended_) return;
   if (!backlog_) {
-    backlog_ = std::make_unique<PacedOutput>(invocation_.context, invocation_.options().connection(),
+    backlog_ = std::make_unique<PacedOutput>(invocation_.context, invocation_.options().share(),
                                              [this](std::string_view piece) { take_from_backlog(piece); });
   }
   add_to_backlog(rest, events->protobuf_bytes);

@@ -53,7 +53,7 @@ std::string_view token_in(const net::HttpHead& head) {
 }  // namespace
 
 std::shared_ptr<const Caller> GrpcService::caller_of(const net::HttpHead& head) const {
-  if (context_.audit == nullptr || context_.consul.trusted_proxies.empty()) return caller_;
+  if (context_.consul.trusted_proxies.empty()) return caller_;
   std::string header;
   for (const net::HttpField& field : head.fields()) {
     if (field.name == "x-forwarded-for") header.append(header.empty() ? "" : ",").append(field.value);
@@ -76,8 +76,12 @@ std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, 
     return std::make_unique<Answered>(stream);
   }
   const Invocation invocation{
-      context_, context_.gate.with_token(caller_of(head), token_in(head), method->outlasts_token()),
-      parse_grpc_timeout(head.find("grpc-timeout")), head.find("hasleader") == "true", is_encrypted_};
+      context_,
+      context_.gate.with_token(caller_of(head), token_in(head), method->outlasts_token()),
+      parse_grpc_timeout(head.find("grpc-timeout")),
+      head.find("hasleader") == "true",
+      is_encrypted_,
+      method->name == "Range" ? std::make_shared<ReadTrace>() : nullptr};
   // A stream waits for a leader as long as one that is there may: etcd's clients take this answer for final.
   if (invocation.needs_leader && !method->is_stream() && context_.cluster_monitor.lacks_leader()) {
     refuse_grpc(stream, refusals::kNoLeader.status());

@@ -27,10 +27,11 @@ namespace pb = ::etcdserverpb;
 /// What goes with a call, whatever it asks for.
 struct Invocation {
   ProtocolContext& context;
-  std::shared_ptr<const Caller> caller;  ///< owners: its connection and its calls
-  std::optional<Duration> timeout = {};  ///< the caller's; none: it did not say how long it waits
-  bool needs_leader = false;             ///< to be ended while this member knows no leader
-  bool is_encrypted = false;             ///< the connection
+  std::shared_ptr<const Caller> caller;   ///< owners: its connection and its calls
+  std::optional<Duration> timeout = {};   ///< the caller's; none: it did not say how long it waits
+  bool needs_leader = false;              ///< to be ended while this member knows no leader
+  bool is_encrypted = false;              ///< the connection
+  std::shared_ptr<ReadTrace> trace = {};  ///< see CallOptions; null if the response is not timed
 
   /// For the calls that are made on the way to the answer.
   CallOptions options() const;

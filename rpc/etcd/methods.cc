@@ -37,6 +37,7 @@ CallOptions Invocation::options() const {
   options.timeout = std::min<Duration>(timeout.value_or(kDefaultTimeout), limits::kMaxCallTimeout);
   options.caller = caller;
   options.protocol = Protocol::kEtcd;
+  options.trace = trace;
   return options;
 }
 

@@ -84,6 +84,8 @@ const Refusal* refusal_of(Errc code) {
 }  // namespace
 
 Status status_of(const Error& error) {
+  if (error.reason == Reason::kQuotaExceeded)
+    return {Code::kResourceExhausted, refusals::kNoSpace.status().message + ": " + error.message};
   if (const Refusal* const known = refusal_of(error.code)) return known->status();
   return {Code::kInvalidArgument, "etcdserver: " + error.message};
 }

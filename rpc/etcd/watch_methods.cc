@@ -316,7 +316,7 @@ void WatchStream::take_turn(Watched& watched) {
 /// Serves the watches that waited for room, one per turn, as long as there is room.
 void WatchStream::tell_held_back() {
   if (held_back_.empty()) return;
-  context_.answers.add(options().connection(), kCostOfPage, lifetime_.guard([this] {
+  context_.answers.add(options().share(), kCostOfPage, lifetime_.guard([this] {
     context_.answers.charge(1);
     if (held_back_.empty()) return;
     if (!responder_.has_room()) return wait_for_room();
@@ -349,7 +349,9 @@ void WatchStream::send_changes(const Watched& watched, const std::shared_ptr<Key
 
 void WatchStream::watch_ended(std::int64_t id, const Error& why) {
   // etcd's clients resume a broken stream on another member, but give up a canceled watch.
-  if (why.code == Errc::kUnavailable) return end({Code::kUnavailable, why.message});
+  // A new stream carries the client's current credentials.
+  if (why.code == Errc::kUnavailable || why.code == Errc::kInvalidToken)
+    return end({Code::kUnavailable, why.message});
   pb::WatchResponse ended = response(id, {});
   ended.set_canceled(true);
   if (why.code == Errc::kCompacted) {
@@ -367,7 +369,7 @@ void WatchStream::request_progress() {
   auto respond = lifetime_.guard([this, needed = confirmed_at_] {
     if (newest() < needed) return;
     // After what its connection's watches are to be told already.
-    context_.answers.add(options().connection(), 1, lifetime_.guard([this] { tell_progress(); }));
+    context_.answers.add(options().share(), 1, lifetime_.guard([this] { tell_progress(); }));
   });
   if (newest() >= confirmed_at_) return respond();
   context_.read_fence.acknowledge_write(confirmed_at_);

@@ -33,12 +33,14 @@ struct Client {
   Authorization credentials;             ///< empty unless the route's login policy accepts them
   const char* allowed_origin;            ///< the result of allowed_origin(), for gateway_headers()
   std::uint32_t max_heartbeat_ms = 0;    ///< from the header of a request for a stream; zero: absent
+  std::shared_ptr<ReadTrace> trace = std::make_shared<ReadTrace>();  ///< see CallOptions
 
   /// The options of calls that are made for this client.
   CallOptions options() const {
     CallOptions options;
     options.caller = caller;
     options.protocol = Protocol::kHttp;
+    options.trace = trace;
     return options;
   }
 
@@ -47,7 +49,18 @@ struct Client {
     CallOptions options = read_options(call);
     options.caller = call.hasToken() ? context.gate.with_token(caller, call.getToken().cStr()) : caller;
     options.protocol = Protocol::kHttp;
+    options.trace = trace;
     return options;
+  }
+
+  /// The number of connections of the client's account, for the decisions of Overload. A Basic password is
+  /// not verified here, because a request with a wrong password cannot keep its connection.
+  std::size_t account_connections() const {
+    if (context.overload.excess_connections() == 0) return SIZE_MAX;
+    const std::string& text = credentials.text;
+    const UserId user = credentials.is_basic ? context.gate.table().id_of(text.substr(0, text.find(':')))
+                                             : context.gate.user_of(*context.gate.with_token(caller, text));
+    return context.accounts.connections_of(user, *caller);
   }
 
   /// Errors: kOverloaded if the connection or the member has no capacity for another waiting request.
@@ -56,7 +69,8 @@ struct Client {
   }
   /// Errors: kOverloaded if the member has no capacity for another stream.
   Result<void> admit_stream(bool has_watches) {
-    Result<void> admitted = channel.is_http1() ? context.overload.admit_waiting_request() : Result<void>();
+    Result<void> admitted =
+        channel.is_http1() ? context.overload.admit_waiting_request(account_connections()) : Result<void>();
     if (admitted && has_watches) admitted = context.overload.admit_watches(context.loop.now());
     if (!admitted) channel.close_after_response();
     return admitted;

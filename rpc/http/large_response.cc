@@ -24,12 +24,14 @@ bool may_buffer_in_turns(const ProtocolContext& context, const LargeBody& body) 
 class LargeResponse {
  public:
   LargeResponse(Client& client, Response& response, kj::HttpHeaders headers, LargeBody body)
-      : response_(response),
+      : context_(client.context),
+        trace_(client.trace),
+        response_(response),
         headers_(kj::mv(headers)),
         body_(std::move(body)),
         text_(std::move(body_.start)),
         charge_(client.channel.accounts.responses),
-        output_(client.context, client.options().connection(), [this](std::string_view slice) {
+        output_(client.context, client.options().share(), [this](std::string_view slice) {
           text_ += slice;
           update_charge();
           slice_ready_->fulfill();
@@ -37,6 +39,8 @@ class LargeResponse {
     if (body_.rest) output_.add_generator([this](std::string& out) { return generate(out); });
     update_charge();
   }
+
+  ~LargeResponse() noexcept(false) { context_.slow_calls.response_sent(*trace_, context_.loop.now()); }
 
   kj::Promise<void> send() {
     if (body_.is_buffered) {
@@ -78,6 +82,8 @@ class LargeResponse {
                                   : source + text_.size());
   }
 
+  ProtocolContext& context_;
+  const std::shared_ptr<const ReadTrace> trace_;
   Response& response_;
   const kj::HttpHeaders headers_;
   LargeBody body_;

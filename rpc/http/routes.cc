@@ -99,7 +99,7 @@ kj::Promise<void> Routes::serve(Channel& channel, const HttpRequest& request, Re
 
 /// A proxy sends the requests of many clients over one connection.
 std::shared_ptr<const Caller> Routes::caller_of(const HttpRequest& request) const {
-  if (context_.audit == nullptr || context_.consul.trusted_proxies.empty()) return caller_;
+  if (context_.consul.trusted_proxies.empty()) return caller_;
   return caller_behind_proxy(caller_, forwarded_for(request.headers), context_.consul.trusted_proxies);
 }
 
@@ -111,6 +111,6 @@ ErrorResponse Routes::error_response(std::string_view target, unsigned status,
 
 bool Routes::is_message_stream(std::string_view path) const { return takes_stream(path); }
 
-bool Routes::allows_keep_alive() const { return context_.overload.allows_idle_connections(); }
+bool Routes::allows_keep_alive() const { return context_.overload.may_keep(caller_->link.get()); }
 
 }  // namespace holdfast::rpc::http

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/text.h"
 #include "rpc/pending.h"
 #include "rpc/wire_size.h"
 
@@ -11,7 +12,7 @@ namespace holdfast::rpc {
 
 namespace {
 
-// Without pages, earlier releases list up to 50,000 leases, and that many still fit.
+// Without pages, earlier releases list up to 50,000 leases, and that many still fit without their owners.
 constexpr std::size_t kListedLeaseBytes = kMaxAnswerBytes / 50'000;
 
 /// Adds a lease's keys, then its instances, then its lock claims, until the page is full.
@@ -94,11 +95,28 @@ Result<void> check_claims(const KeepAlive& request) {
   return fail(Errc::kInvalidArgument, "a renewal with claims must list each lease only once");
 }
 
+LeaseDetails details_of(const node::Node& node, const lease::Lease& lease, bool with_owner) {
+  LeaseDetails details{lease.id, lease.ttl, node.remaining(lease.id), {}};
+  details.is_empty = state::is_empty_lease(node.machine().tables(), lease.id);
+  details.is_unlocked = lease.is_unlocked;
+  if (!with_owner || !lease.owner || lease.owner == lease::kOfLogin) return details;
+  const auth::User* const owner = node.machine().auth().find(lease.owner);
+  details.owner = owner != nullptr ? owner->name : kRemovedUsers;
+  return details;
+}
+
 bool may_read(const node::Node& node, UserId user, LeaseId lease) {
   return state::has_access(node.machine().tables(), user, {Use::How::kRead, Use::What::kLeases, {}, lease});
 }
 
 }  // namespace
+
+void Write<state::RevokeLeases>::audit(AuditRecord& record) const {
+  AuditLine& line = record.details();
+  line.boolean("force", request.force);
+  if (request.force)
+    line.list("leases", request.leases, [](LeaseId lease) { return hex(lease.value(), 16); });
+}
 
 Result<void> KeepAlive::validate() const {
   if (leases.size() <= limits::kMaxLeasesPerCall)
@@ -129,7 +147,7 @@ Result<LeaseDetails> ShowLease::read(const node::Node& node) const {
   }
   auto pager = Pager::open(page);
   if (!pager) return fail(pager.error());
-  LeaseDetails details{lease, found->ttl, node.remaining(lease), {}};
+  LeaseDetails details = details_of(node, *found, /*with_owner=*/true);
   const auto session = machine.catalog().session(lease);
   if (session && (!page || page->cursor.empty())) details.attached.push_back("session:" + session->name);
   add_attachments(machine, *pager, details);
@@ -147,11 +165,12 @@ Result<LeaseList> ListLeases::read(const node::Node& node) const {
   for (auto next = all.lower_bound(LeaseId(pager->start().number)); next != all.end(); ++next) {
     const auto& [id, lease] = *next;
     const bool is_listed = !lease.ending && lease.owner != lease::kOfLogin;
-    if (!pager->take(is_listed ? kListedLeaseBytes : 0)) {
+    LeaseDetails details = is_listed ? details_of(node, lease, page.has_value()) : LeaseDetails();
+    if (!pager->take(is_listed ? kListedLeaseBytes + details.owner.size() : 0)) {
       pager->stop_at({.number = id.value()});
       break;
     }
-    if (is_listed) list.leases.push_back({id, lease.ttl, node.remaining(id), {}});
+    if (is_listed) list.leases.push_back(std::move(details));
   }
   return pager->finish(std::move(list), "the leases");
 }

@@ -24,6 +24,13 @@ struct Write<state::RevokeLease>
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered | Route::kRelease); }
 };
 
+template <>
+struct Write<state::RevokeLeases>
+    : DeclareWrite<"revoke_leases", state::RevokeLeases, state::Deleted, Limits::kOperation> {
+  Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
+  void audit(AuditRecord& record) const;
+};
+
 struct KeptAlive {
   std::vector<milliseconds> ttls;  ///< of each lease asked for, in that order; zero: it was not extended
   std::vector<LeaseId> ended;      ///< the leases that have ended or never existed
@@ -54,6 +61,9 @@ struct LeaseDetails {
   std::vector<std::string> attached;  ///< the first of them, as many as an answer takes
   bool more = false;                  ///< there are further ones
   PageEnd page = {};
+  std::string owner = {};
+  bool is_empty = false;
+  bool is_unlocked = false;
 };
 struct ShowLease {
   LeaseId lease;

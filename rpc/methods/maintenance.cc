@@ -29,7 +29,7 @@ class KeysHasher : public std::enable_shared_from_this<KeysHasher> {
       : loop_(loop),
         node_(node),
         answers_(answers),
-        connection_(pending.options().connection()),
+        connection_(pending.options().share()),
         at_(at),
         epoch_(epoch()),
         pending_(std::move(pending)) {

@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "raft/quorum.h"
 #include "registry/catalog/catalog_table.h"
+#include "rpc/accounts/limit_warnings.h"
 #include "rpc/auth/gate.h"
 #include "rpc/member_info.h"
 #include "rpc/probes/probe_outcome.h"
@@ -148,6 +149,7 @@ MemberStatus own_status(const MemberInfo& self) {
   status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};
   if (memory.warning) status.warnings.push_back(*memory.warning);
   add_fault_warnings(self, status.warnings);
+  std::ranges::copy(self.limit_warnings.active(), std::back_inserter(status.warnings));
   if (self.node.is_leader()) {
     if (auto warning = checks_not_allowed(self.node.machine().catalog()))
       status.warnings.push_back(*std::move(warning));

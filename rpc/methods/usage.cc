@@ -15,13 +15,13 @@ namespace holdfast::rpc {
 
 namespace {
 
-/// Scans the keys, instances, locks and leases, one slice in each turn of the connection. The call owns it.
+/// Scans the keys, instances, locks and runs, one slice in each turn of the connection. The call owns it.
 class UsageScan : public std::enable_shared_from_this<UsageScan> {
  public:
   UsageScan(const node::Node& node, node::FairTaskQueue& answers, const ShowUsage& request, Pending pending)
       : node_(node),
         answers_(answers),
-        connection_(pending.options().connection()),
+        connection_(pending.options().share()),
         prefix_(request.prefix),
         limit_(request.limit == 0 ? ShowUsage::kDefaultLimit : request.limit),
         pending_(std::move(pending)) {}
@@ -53,11 +53,14 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
     scan(machine.locks().all(), next_lock_, has_prefix,
          [this](const std::string& name, const lock::Lock& lock) { add_lock(name, lock); });
     scan(
-        machine.leases().all(), next_lease_, [](LeaseId) { return true; },
-        [this](LeaseId, const lease::Lease& lease) { ++leases_[lease.owner]; });
-    if (next_key_ || next_instance_ || next_lock_ || next_lease_) return schedule();
+        machine.locks().runs().all(), next_run_,
+        [&](const lock::RunKey& key) { return has_prefix(key.first); },
+        [this](const lock::RunKey& key, const lock::Run& run) {
+          runs_.add(key.first, 1, lock::memory_bytes(key, run));
+        });
+    if (next_key_ || next_instance_ || next_lock_ || next_run_) return schedule();
     pending_.end(Answer(Usage{std::move(keys_).finish(), std::move(services_).finish(),
-                              std::move(locks_).finish(), leases_by_user()}));
+                              std::move(locks_).finish(), leases_by_user(), std::move(runs_).finish()}));
   }
 
   /// Includes deleted keys, which use memory until their history is compacted.
@@ -89,21 +92,17 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
   }
 
   void add_lock(const std::string& name, const lock::Lock& lock) {
-    std::uint64_t bytes = lock::kLockMemoryBytes;
-    for (const auto& [token, holder] : lock.holders) bytes += lock::memory_bytes(name, holder);
-    for (const auto& [token, holder] : lock.lost) bytes += lock::memory_bytes(name, holder);
-    for (const auto& [ticket, waiter] : lock.queue.waiters()) bytes += lock::memory_bytes(name, waiter);
     const std::size_t claims = lock.holders.size() + lock.queue.size();
     budget_ -= static_cast<std::ptrdiff_t>(claims);
-    locks_.add(name, claims, bytes);
+    locks_.add(name, claims, lock::kLockMemoryBytes + lock::memory_bytes(name, lock));
   }
 
   UsageList leases_by_user() const {
     std::map<std::string, std::uint64_t> by_name;
-    for (const auto& [owner, count] : leases_) {
+    for (const auto& [owner, counts] : node_.machine().leases().by_owner()) {
       const auth::User* const user = node_.machine().auth().find(owner);
-      const char* const other = owner == lease::kOfLogin ? "(logins)" : owner ? "(removed users)" : "";
-      by_name[user != nullptr ? user->name : other] += count;
+      const char* const other = owner == lease::kOfLogin ? "(logins)" : owner ? kRemovedUsers : "";
+      by_name[user != nullptr ? user->name : other] += counts.total();
     }
     UsageList list;
     for (const auto& [name, count] : by_name) {
@@ -125,12 +124,12 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
   std::optional<std::string> next_key_{prefix_};
   std::optional<registry::InstanceKey> next_instance_{{prefix_, ""}};
   std::optional<std::string> next_lock_{prefix_};
-  std::optional<LeaseId> next_lease_{LeaseId()};
+  std::optional<lock::RunKey> next_run_{{prefix_, ""}};
 
   LargestPrefixes keys_{limit_, prefix_.size()};
   LargestPrefixes services_{limit_, prefix_.size()};
   LargestPrefixes locks_{limit_, prefix_.size()};
-  std::map<UserId, std::uint64_t> leases_;
+  LargestPrefixes runs_{limit_, prefix_.size()};
 };
 
 }  // namespace

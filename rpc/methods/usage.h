@@ -10,9 +10,10 @@ namespace holdfast::rpc {
 
 struct Usage {
   UsageList keys;
-  UsageList services;  ///< counts instances
-  UsageList locks;     ///< counts holders and waiters
-  UsageList leases;    ///< by user; the prefix does not apply
+  UsageList services;   ///< counts instances
+  UsageList locks;      ///< counts holders and waiters
+  UsageList leases;     ///< by user; the prefix does not apply
+  UsageList runs = {};  ///< by lock
 };
 
 /// Reports what uses the memory of the member that is called. The state is scanned in slices, so the result

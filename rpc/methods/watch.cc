@@ -42,7 +42,11 @@ void apply_permissions(const state::Machine& machine, UserId user, std::vector<n
 
 }  // namespace
 
-Result<std::shared_ptr<void>> OpenWatches::count(node::FairTaskQueue::Owner connection) {
+Result<std::shared_ptr<void>> OpenWatches::count(const CallOptions& options, std::size_t name_bytes,
+                                                 WatchBudget::Priority priority) {
+  auto charge = budget_.reserve(options, name_bytes, priority);
+  if (!charge) return charge;
+  const std::uint64_t connection = options.connection();
   std::size_t& open = connections_[connection].count;
   if (open >= limits::kMaxWatchesPerConnection) {
     return fail(Errc::kLimitExceeded, "a connection can have at most " +
@@ -50,12 +54,12 @@ Result<std::shared_ptr<void>> OpenWatches::count(node::FairTaskQueue::Owner conn
                                           " open watches; cancel some, or open another connection");
   }
   ++open;
-  return std::shared_ptr<void>(nullptr, [this, connection](void*) {
+  return std::shared_ptr<void>(nullptr, [this, connection, charge = *std::move(charge)](void*) {
     if (--connections_.at(connection).count == 0) connections_.erase(connection);
   });
 }
 
-node::WatchPlace OpenWatches::place_of(node::FairTaskQueue::Owner connection) {
+node::WatchPlace OpenWatches::place_of(std::uint64_t connection) {
   node::WatchPlace& place = connections_.at(connection).place;
   if (place == 0) place = node_.watches().new_place();
   return place;
@@ -64,7 +68,7 @@ node::WatchPlace OpenWatches::place_of(node::FairTaskQueue::Owner connection) {
 Watch::Watch(const OpenWatches& watches, const Pending& call, std::shared_ptr<void> counted,
              std::vector<Use> uses)
     : watches_(watches),
-      connection_(call.options().connection()),
+      share_(call.options().share()),
       counted_(std::move(counted)),
       caller_(call.options().caller),
       protocol_(call.options().protocol),
@@ -87,7 +91,7 @@ void Watch::tell(Listener& listener) {
 
 /// A change may be news to thousands: in slices, so that nobody waits until all of them were told.
 void Watch::tell_again() {
-  watches_.answers_.add(connection_, kCostOfPage, lifetime_.guard([this] {
+  watches_.answers_.add(share_, kCostOfPage, lifetime_.guard([this] {
     watches_.answers_.charge(1);
     is_told_early_ = listener_ == nullptr;
     if (listener_) listener_->ready();
@@ -140,8 +144,8 @@ void WatchKeys::start(node::Node& node, const Identity& identity, OpenWatches& w
   auto open = [this, &node, &identity, &watches, pending = std::move(pending)](Result<void> resumes) mutable {
     if (!pending.is_wanted()) return;
     if (!resumes) return pending.end(fail(std::move(resumes.error())));
-    const node::FairTaskQueue::Owner connection = pending.options().connection();
-    auto counted = is_counted ? watches.count(connection) : std::shared_ptr<void>();
+    const std::uint64_t connection = pending.options().connection();
+    auto counted = is_counted ? watches.count(pending.options(), name_bytes()) : std::shared_ptr<void>();
     if (!counted) return pending.end(fail(std::move(counted.error())));
     auto watch = std::make_shared<Watch>(watches, pending, *std::move(counted), uses_of(*this));
     watch->in_hub_ =
@@ -159,7 +163,7 @@ void WatchService::start(node::Node& node, const Identity& identity, OpenWatches
     return pending.end(
         fail(Errc::kInvalidArgument, "a watch of routable instances needs the name of a service"));
   }
-  auto counted = watches.count(pending.options().connection());
+  auto counted = watches.count(pending.options(), service.size());
   if (!counted) return pending.end(fail(std::move(counted.error())));
   auto watch = std::make_shared<Watch>(watches, pending, *std::move(counted), uses_of(*this));
   watch->in_hub_ = node.watches().open_registry(service, *watch, routable);
@@ -174,7 +178,7 @@ Result<void> WatchClaims::validate() const {
 
 void WatchClaims::start(node::Node& node, const Identity& identity, OpenWatches& watches,
                         Pending pending) const {
-  auto counted = watches.count(pending.options().connection());
+  auto counted = watches.count(pending.options(), 0, WatchBudget::Priority::kHigh);
   if (!counted) return pending.end(fail(std::move(counted.error())));
   auto watch = std::make_shared<Watch>(watches, pending, *std::move(counted), uses_of(*this));
   watch->in_hub_ = node.watches().open_claims(group, *watch);

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "node/lifetime.h"
 #include "node/watch/watch_hub.h"
+#include "rpc/accounts/watch_budget.h"
 #include "rpc/method.h"
 #include "rpc/methods/cluster.h"
 #include "state/access.h"
@@ -26,13 +27,16 @@ constexpr std::size_t kWatchBatchBytes = 128 * limits::kKiB;
 /// Thread: the loop's.
 class OpenWatches {
  public:
-  OpenWatches(node::Node& node, Gate& gate, node::FairTaskQueue& answers, AuditLog* const& audit)
-      : node_(node), gate_(gate), answers_(answers), audit_(audit) {}
+  OpenWatches(node::Node& node, Gate& gate, node::FairTaskQueue& answers, WatchBudget& budget,
+              AuditLog* const& audit)
+      : node_(node), gate_(gate), answers_(answers), budget_(budget), audit_(audit) {}
 
-  /// Counts a watch toward the connection's limit while the result exists. Errors: kLimitExceeded.
-  Result<std::shared_ptr<void>> count(node::FairTaskQueue::Owner connection);
+  /// Counts a watch toward the connection's limit and the budget while the result exists.
+  /// Errors: kLimitExceeded; those of WatchBudget::reserve().
+  Result<std::shared_ptr<void>> count(const CallOptions& options, std::size_t name_bytes,
+                                      WatchBudget::Priority priority = WatchBudget::Priority::kNormal);
   /// Shared by the key watches of a connection. Requires: the connection has a counted watch.
-  node::WatchPlace place_of(node::FairTaskQueue::Owner connection);
+  node::WatchPlace place_of(std::uint64_t connection);
   std::size_t connections() const { return connections_.size(); }
 
  private:
@@ -46,8 +50,9 @@ class OpenWatches {
   node::Node& node_;
   Gate& gate_;
   node::FairTaskQueue& answers_;
+  WatchBudget& budget_;
   AuditLog* const& audit_;
-  std::unordered_map<node::FairTaskQueue::Owner, Connection> connections_;
+  std::unordered_map<std::uint64_t, Connection> connections_;
 };
 
 /// A client's watch, whatever its protocol: it is the turn of its connection before the client is told.
@@ -97,7 +102,7 @@ class Watch final : private node::WatchSink {
   void audit_denial(const Error& denial);
 
   const OpenWatches& watches_;
-  const node::FairTaskQueue::Owner connection_;
+  const node::FairTaskQueue::Owner share_;
   const std::shared_ptr<void> counted_;
   const std::shared_ptr<const Caller> caller_;  // owners: see CallOptions
   const Protocol protocol_;
@@ -127,6 +132,7 @@ struct WatchKeys {
   using Declaration = Declare<"watch_keys", OpenedWatch, level::kFirst, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, /*serializable=*/true); }
   void add_uses(Uses& uses) const { uses.keys(How::kRead, options.range); }
+  std::size_t name_bytes() const { return options.range.begin.size() + options.range.end.size(); }
   void start(node::Node& node, const Identity& identity, OpenWatches& watches, Duration within,
              Pending pending) const;
 };

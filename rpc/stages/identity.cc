@@ -67,6 +67,8 @@ std::optional<state::Author> IdentityStage::author(const state::Machine& machine
                                                    const CallOptions& options) const {
   if (!options.caller || machine.feature_level() < state::level::kUsers) return std::nullopt;
   state::Author result{user_};
+  if (const ClientRecord* const client = options.caller->charged.client.get())
+    result.granted = client->account->held.leases;
   if (!user_) return result;
   if (const auth::User* const known = machine.auth().find(user_)) result.name = known->name;
   return result;

@@ -7,6 +7,16 @@
 
 namespace holdfast::rpc {
 
+namespace {
+
+std::string first_name_of(const Request& request) {
+  if (const auto* const get = std::get_if<GetRange>(&request)) return get->range.begin;
+  std::vector<Use> uses = uses_of(request);
+  return uses.empty() ? std::string() : std::move(uses.front().range.begin);
+}
+
+}  // namespace
+
 void MetricsStage::mark_executing(Instant now) {
   times_.sent_at(now);
   forwarded_to_ = MemberId();
@@ -20,11 +30,12 @@ void MetricsStage::mark_forwarded(Instant now, MemberId leader, const Route& rou
 }
 
 void MetricsStage::finish(Counters& counters, SlowCalls& slow_calls, const node::Node& node, Instant now,
-                          const CallOptions& options, const Request& request,
+                          const CallOptions& options, const Request& request, bool is_read,
                           const Result<Answer>& answer) const {
   const Duration took = now - times_.begun;
   const bool is_slow = !times_.waits && slow_calls.is_slow(took);
-  if (is_slow) log_slow_call(slow_calls, node, now, request, answer);
+  if (is_slow) log_slow_call(slow_calls, node, now, options, request, answer);
+  if (options.trace && answer && !times_.waits && is_read) trace_read(now, options, request);
   if (options.reach != Reach::kCluster) return counters.calls_of_members.add();
   CallCounters& method = counters.calls[request.index()];
   if (is_slow) method.slow.add();
@@ -34,9 +45,9 @@ void MetricsStage::finish(Counters& counters, SlowCalls& slow_calls, const node:
 }
 
 void MetricsStage::log_slow_call(SlowCalls& slow_calls, const node::Node& node, Instant now,
-                                 const Request& request, const Result<Answer>& answer) const {
-  const std::vector<Use> uses = uses_of(request);
-  const std::string subject = uses.empty() ? std::string() : uses.front().range.begin;
+                                 const CallOptions& options, const Request& request,
+                                 const Result<Answer>& answer) const {
+  const std::string subject = first_name_of(request);
   SlowCall slow{Methods::kNames[request.index()], subject, answer ? "ok" : name_of(answer.error().code),
                 times_, now};
   if (forwarded_to_) {
@@ -44,7 +55,20 @@ void MetricsStage::log_slow_call(SlowCalls& slow_calls, const node::Node& node, 
     slow.passed_to = leader != nullptr ? leader->name : "a former member";
   }
   if (times_.is_applied) slow.log = node.log_times();
+  slow.caller = options.caller.get();
   slow_calls.write(slow);
+}
+
+/// A response may need several reads, of which the first names the request. A login only precedes the
+/// request.
+void MetricsStage::trace_read(Instant now, const CallOptions& options, const Request& request) const {
+  ReadTrace& trace = *options.trace;
+  if (std::holds_alternative<LogIn>(request)) return;
+  if (std::exchange(trace.ended, now) != kNever) return;
+  trace.method = Methods::kNames[request.index()];
+  trace.name = first_name_of(request);
+  trace.caller = options.caller;
+  trace.begun = times_.begun;
 }
 
 }  // namespace holdfast::rpc

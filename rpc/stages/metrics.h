@@ -28,11 +28,13 @@ class MetricsStage {
   void mark_waiting() { times_.waits = true; }
 
   void finish(Counters& counters, SlowCalls& slow_calls, const node::Node& node, Instant now,
-              const CallOptions& options, const Request& request, const Result<Answer>& answer) const;
+              const CallOptions& options, const Request& request, bool is_read,
+              const Result<Answer>& answer) const;
 
  private:
-  void log_slow_call(SlowCalls& slow_calls, const node::Node& node, Instant now, const Request& request,
-                     const Result<Answer>& answer) const;
+  void log_slow_call(SlowCalls& slow_calls, const node::Node& node, Instant now, const CallOptions& options,
+                     const Request& request, const Result<Answer>& answer) const;
+  void trace_read(Instant now, const CallOptions& options, const Request& request) const;
 
   CallTimes times_;
   MemberId forwarded_to_;  // zero: the last attempt ran on this member

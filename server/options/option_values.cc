@@ -398,6 +398,9 @@ std::vector<OptionValue> options_of_logging() {
        "Log requests that take at least this long, with a breakdown of their latency. 0 disables this log "
        "[100ms]",
        apply_slow},
+      {"metrics-users", "",
+       "Add metrics for each user. Any client that can reach /metrics then sees the user names",
+       [](const std::string& text, Options& options) { return apply_switch(text, options.metrics_users); }},
       {"audit-log", "FILE",
        "Append a JSON line to this file for each write, administrative action, login and denied request. "
        "SIGHUP reopens the file",

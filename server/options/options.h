@@ -146,6 +146,7 @@ struct Options {
   std::filesystem::path audit_log;  ///< empty: there is no audit log
   bool audit_reads = false;
   milliseconds slow{100};  ///< calls that take as long leave a line in the log; zero: none does
+  bool metrics_users = false;
   milliseconds election_timeout{800};
   milliseconds heartbeat_interval{100};
   std::size_t max_connections = 0;  ///< of clients; zero: derived from the memory limit

@@ -43,6 +43,15 @@ Result<void> check_other_locks(const lock::Acquire& acquire) {
   return valid;
 }
 
+Result<void> check_retention(const lock::Terms& terms) {
+  if (terms.keep == milliseconds(0)) return {};
+  if (terms.once.empty())
+    return fail(Errc::kInvalidArgument, "only a request that names a run can set how long the run is kept");
+  if (terms.keep >= std::chrono::seconds(1) && terms.keep <= lock::Runs::kKept) return {};
+  return fail(Errc::kInvalidArgument,
+              "a run can be kept for 1s to 30 days, not " + duration_text(terms.keep));
+}
+
 Result<void> check_terms(const lock::Acquire& acquire) {
   const lock::Terms& terms = acquire.terms;
   if (terms.delay < milliseconds::zero()) return fail(Errc::kInvalidArgument, "the lock's delay is negative");
@@ -58,7 +67,7 @@ Result<void> check_terms(const lock::Acquire& acquire) {
                                           duration_text(terms.at_least));
   }
   return all_of(
-      check_mode(acquire), check_other_locks(acquire),
+      check_mode(acquire), check_other_locks(acquire), check_retention(terms),
       check_text("the name of the run", terms.once, limits::kMaxNameBytes),
       check_count("the lock request", terms.around.size(), "enclosing leases", lock::kMostLeasesAround),
       check_count("the lock request", terms.inside.size(), "outer leases", lock::kMostLeasesAround));

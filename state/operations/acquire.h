@@ -14,6 +14,7 @@ struct OperationTraits<lock::Acquire> {
     return !acquire.terms.inside.empty() || acquire.terms.at_least != milliseconds(0);
   }
   static std::uint16_t level_of(const lock::Acquire& acquire) {
+    if (acquire.terms.keep != milliseconds(0)) return level::kCleanup;
     if (has_extended_terms(acquire)) return level::kLockNesting;
     return has_terms(acquire) ? level::kLockModes : level::kFirst;
   }
@@ -27,22 +28,31 @@ struct OperationTraits<lock::Acquire> {
 
   static void encode(const lock::Acquire& acquire, auto to) {
     if (!has_terms(acquire)) return write_acquire(acquire, to.initAcquire());
+    if (acquire.terms.keep != milliseconds(0)) {
+      auto out = to.initAcquireWithRetention();
+      write_extended(acquire, out.initAcquire());
+      return out.setKeepMs(count_of(acquire.terms.keep));
+    }
     if (!has_extended_terms(acquire)) return write_with_terms(acquire, to.initAcquireOnTerms());
-    auto out = to.initAcquireExtended();
-    write_with_terms(acquire, out.initTerms());
-    write_extended_terms(acquire.terms, out);
+    write_extended(acquire, to.initAcquireExtended());
   }
+
   static bool is_in(auto from) {
-    return from.isAcquire() || from.isAcquireOnTerms() || from.isAcquireExtended();
+    return from.isAcquire() || from.isAcquireOnTerms() || from.isAcquireExtended() ||
+           from.isAcquireWithRetention();
   }
+
   static Result<lock::Acquire> decode(auto from, const Blob&) {
-    auto acquire = from.isAcquire()
-                       ? read_acquire<lock::Acquire>(from.getAcquire())
-                       : read_with_terms(from.isAcquireOnTerms() ? from.getAcquireOnTerms()
-                                                                 : from.getAcquireExtended().getTerms());
+    auto acquire =
+        from.isAcquire() ? read_acquire<lock::Acquire>(from.getAcquire())
+        : from.isAcquireOnTerms()
+            ? read_with_terms(from.getAcquireOnTerms())
+            : read_extended(from.isAcquireExtended() ? from.getAcquireExtended()
+                                                     : from.getAcquireWithRetention().getAcquire());
     if (acquire.mode > lock::Mode::kCandidate)
       return fail(Errc::kCorrupt, "a command acquires a lock in an unknown mode");
-    if (from.isAcquireExtended()) read_extended_terms(from.getAcquireExtended(), acquire.terms);
+    if (from.isAcquireWithRetention())
+      acquire.terms.keep = time_of(from.getAcquireWithRetention().getKeepMs());
     return acquire;
   }
 
@@ -53,6 +63,17 @@ struct OperationTraits<lock::Acquire> {
     write_acquire(acquire, out.initAcquire());
     write_terms(acquire, out);
   }
+  static void write_extended(const lock::Acquire& acquire, auto out) {
+    write_with_terms(acquire, out.initTerms());
+    write_extended_terms(acquire.terms, out);
+  }
+
+  static lock::Acquire read_extended(auto in) {
+    auto acquire = read_with_terms(in.getTerms());
+    read_extended_terms(in, acquire.terms);
+    return acquire;
+  }
+
   static lock::Acquire read_with_terms(auto in) {
     auto acquire = read_acquire<lock::Acquire>(in.getAcquire());
     read_terms(in, acquire);

@@ -75,6 +75,8 @@ Result<void> OperationTraits<auth::Change>::validate(const auth::Change& change)
 
 Reply OperationTraits<auth::Change>::apply(const auth::Change& change, Tables& tables) {
   if (auto done = tables.auth.apply(change, tables.author); !done) return fail(std::move(done).error());
+  if (change.action == auth::Change::Action::kEndTokens && tables.feature_level >= level::kRevocations)
+    tables.auth.record_revocation(tables.auth.id_of(change.name), "");
   if (tables.auth.mode() == auth::Mode::kOn) end_claims_without_right(tables);
   return Done{tables.left_at()};
 }

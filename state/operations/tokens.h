@@ -25,7 +25,8 @@ struct EndToken {
 
 struct RevokeToken {
   std::string user;
-  std::string id;  ///< auth::token_id()
+  std::string id;               ///< auth::token_id()
+  bool may_have_ended = false;  ///< an unknown ID is recorded too, which ends the watches of that token
 };
 
 inline tl::unexpected<Error> wrong_password() {
@@ -98,6 +99,9 @@ struct OperationTraits<EndToken> {
 
   /// A login's lease is left to end.
   static Reply apply(const EndToken& end, Tables& tables) {
+    const auto token = tables.auth.tokens().find(end.hash);
+    if (token != tables.auth.tokens().end() && tables.feature_level >= level::kRevocations)
+      tables.auth.record_revocation(token->second.user, auth::token_id(end.hash));
     tables.auth.end_token(end.hash);
     return Done{tables.left_at()};
   }
@@ -105,7 +109,9 @@ struct OperationTraits<EndToken> {
 
 template <>
 struct OperationTraits<RevokeToken> {
-  static std::uint16_t level_of(const RevokeToken&) { return level::kTokenRotation; }
+  static std::uint16_t level_of(const RevokeToken& revoke) {
+    return revoke.may_have_ended ? level::kRevocations : level::kTokenRotation;
+  }
 
   /// The error does not repeat the ID, because the caller may have passed the token itself.
   static Result<void> validate(const RevokeToken& revoke) {
@@ -120,18 +126,23 @@ struct OperationTraits<RevokeToken> {
   }
 
   static void encode(const RevokeToken& revoke, auto to) {
-    auto out = to.initRevokeToken();
+    auto out = revoke.may_have_ended ? to.initRevokeEndedToken() : to.initRevokeToken();
     out.setUser(as_text(revoke.user));
     out.setId(as_text(revoke.id));
   }
-  static bool is_in(auto from) { return from.isRevokeToken(); }
+  static bool is_in(auto from) { return from.isRevokeToken() || from.isRevokeEndedToken(); }
   static Result<RevokeToken> decode(auto from, const Blob&) {
-    return RevokeToken{string_of(from.getRevokeToken().getUser()), string_of(from.getRevokeToken().getId())};
+    const auto in = from.isRevokeToken() ? from.getRevokeToken() : from.getRevokeEndedToken();
+    return RevokeToken{string_of(in.getUser()), string_of(in.getId()), from.isRevokeEndedToken()};
   }
 
   static Reply apply(const RevokeToken& revoke, Tables& tables) {
-    if (auto done = tables.auth.revoke_token(revoke.user, revoke.id); !done)
+    auto done = tables.auth.revoke_token(revoke.user, revoke.id);
+    if (!done && !(revoke.may_have_ended && done.error().code == Errc::kNotGranted))
       return fail(std::move(done).error());
+    if (const auto prefix = auth::hash_prefix_of(revoke.id);
+        prefix && tables.feature_level >= level::kRevocations)
+      tables.auth.record_revocation(tables.auth.id_of(revoke.user), auth::token_id(*prefix));
     return Done{tables.left_at()};
   }
 };

@@ -7,6 +7,14 @@
 
 namespace holdfast::state {
 
+/// Who is recorded as the author of an unlock. The caller chooses `label`, but a user's name is
+/// authenticated.
+inline std::string operator_label(const Tables& tables, const std::string& label) {
+  if (const auth::User* const user = tables.auth.find(tables.author))
+    return "user " + user->name + (label.empty() ? "" : " (" + label + ")");
+  return label.empty() ? "an operator" : label;
+}
+
 template <>
 struct OperationTraits<lock::Unlock> {
   static std::uint16_t level_of(const lock::Unlock&) { return level::kLockModes; }
@@ -27,12 +35,7 @@ struct OperationTraits<lock::Unlock> {
   }
 
   static Reply apply(lock::Unlock& unlock, Tables& tables) {
-    // A label is the caller's own word; a user's name was proven.
-    std::string& by = unlock.eviction.by;
-    if (const auth::User* const user = tables.auth.find(tables.author)) {
-      by = "user " + user->name + (by.empty() ? "" : " (" + by + ")");
-    }
-    if (by.empty()) by = "an operator";
+    unlock.eviction.by = operator_label(tables, unlock.eviction.by);
     auto done = tables.locks.unlock(unlock, tables.moment(), tables.lock_changes);
     if (!done) return fail(std::move(done).error());
     for (const lock::Change& change : tables.lock_changes) {

@@ -84,7 +84,8 @@ Cause cause_of(const Operation& operation) {
   return std::visit(
       []<typename T>(const T& typed) {
         if constexpr (std::is_same_v<T, EndLeases>) return Cause::kLeaseExpired;
-        if constexpr (std::is_same_v<T, RevokeLease>) return Cause::kLeaseRevoked;
+        if constexpr (std::is_same_v<T, RevokeLease> || std::is_same_v<T, RevokeLeases>)
+          return Cause::kLeaseRevoked;
         if constexpr (std::is_same_v<T, MarkInstance>) return Cause::kCheck;
         if constexpr (std::is_same_v<T, ExpireChecks> || std::is_same_v<T, TimeOutWaiters>)
           return Cause::kDeadline;

@@ -47,6 +47,9 @@ struct LockOptions {
   /// The minimum hold time: the lock stays taken for this long after the grant, even if it is released or its
   /// lease expires earlier. Zero: none. Not for campaign(). Errors: kNotEnabled below feature level 10.
   milliseconds at_least{0};
+  /// How long the cluster remembers the run `once`, from 1 s to 30 days. Zero: 30 days.
+  /// Errors: kNotEnabled below feature level 12.
+  milliseconds keep{0};
 };
 
 /// The leases of the `holdfast lock` commands that this process runs under, the innermost first:

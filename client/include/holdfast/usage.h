@@ -27,9 +27,10 @@ struct UsageList {
 
 struct Usage {
   UsageList keys;
-  UsageList services;  ///< counts instances
-  UsageList locks;     ///< counts holders and waiters
-  UsageList leases;    ///< by the user who granted them; the name is empty if no user did
+  UsageList services;   ///< counts instances
+  UsageList locks;      ///< counts holders and waiters
+  UsageList leases;     ///< by the user who granted them; the name is empty if no user did
+  UsageList runs = {};  ///< the records of runs, by lock
 };
 
 }  // namespace holdfast::client

@@ -114,9 +114,11 @@ void EtcdExchange::leave() {
 void EtcdExchange::begin(const google::protobuf::Message* request) {
   if (status_) return;
   if (method_.lasts()) client_.channel.start_waiting();
-  work_ = method_.begin(
-      {.context = client_.context, .caller = caller_, .is_encrypted = client_.access.is_encrypted}, *this,
-      request);
+  work_ = method_.begin({.context = client_.context,
+                         .caller = caller_,
+                         .is_encrypted = client_.access.is_encrypted,
+                         .trace = method_.lasts() ? nullptr : client_.trace},
+                        *this, request);
 }
 
 // --- Requests
@@ -198,7 +200,7 @@ void EtcdExchange::send(const google::protobuf::Message& rest, std::shared_ptr<e
   if (status_) return;
   has_answered_ = true;
   if (!backlog_) {
-    backlog_.emplace(client_.context, client_.options().connection(), [this](std::string_view piece) {
+    backlog_.emplace(client_.context, client_.options().share(), [this](std::string_view piece) {
       answer_ += piece;
       wake();
     });
@@ -328,6 +330,7 @@ kj::Promise<void> EtcdExchange::write() {
     }
   }
   if (leaving_.empty()) {
+    client_.context.slow_calls.response_sent(*client_.trace, client_.context.loop.now());
     out_ = nullptr;
     return kj::READY_NOW;
   }

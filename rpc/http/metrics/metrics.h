@@ -20,7 +20,6 @@ inline double number(const Counter& counter) { return static_cast<double>(counte
 struct MetricSources : MemberInfo {
   const Loop& loop;
   const Counters& counters;
-  const Overload& overload;
   const AuditLog* audit;
 };
 
@@ -55,6 +54,7 @@ class Metrics {
 
 void add_etcd_metrics(const MetricSources& context, Metrics& out);      ///< under the names that etcd has
 void add_holdfast_metrics(const MetricSources& context, Metrics& out);  ///< what etcd has no name for
+void add_sharing_metrics(const MetricSources& context, Metrics& out);   ///< limits, quotas and users
 void add_process_metrics(Metrics& out);                                 ///< as every client library has them
 
 }  // namespace holdfast::rpc::http

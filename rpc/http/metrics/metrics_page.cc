@@ -13,10 +13,11 @@ kj::Promise<void> serve_metrics(Client& client, const HttpRequest& /*request*/, 
         }
         const ProtocolContext& context = client.context;
         const MetricSources sources{*std::get<const MemberInfo*>(*admitted), context.loop, context.counters,
-                                    context.overload, context.audit};
+                                    context.audit};
         Metrics metrics;
         add_etcd_metrics(sources, metrics);
         add_holdfast_metrics(sources, metrics);
+        add_sharing_metrics(sources, metrics);
         add_process_metrics(metrics);
         return send_answer(response, 200, "text/plain; version=0.0.4; charset=utf-8", metrics.text());
       });

@@ -90,7 +90,7 @@ class ClusterWatch {
   ClusterWatch(const StreamRequest& request, schema::Streams::Watch::Reader watch)
       : request_(request),
         watch_(watch),
-        cluster_(request.client.context.cluster_monitor, request.client.options().connection(), [this] {
+        cluster_(request.client.context.cluster_monitor, request.client.options().share(), [this] {
           if (changed_) changed_->fulfill();
         }) {}
 
@@ -140,7 +140,9 @@ class ClusterWatch {
 
 template <typename StateWatch>
 kj::Promise<Error> run_counted(const StreamRequest& request, schema::Streams::Watch::Reader watch) {
-  auto counted = request.client.context.watches.count(request.client.options().connection());
+  const WatchBudget::Priority priority =
+      watch.isCluster() ? WatchBudget::Priority::kHigh : WatchBudget::Priority::kNormal;
+  auto counted = request.client.context.watches.count(request.options(/*lasts=*/false), 0, priority);
   if (!counted) return std::move(counted).error();
   auto state = kj::heap<StateWatch>(request, watch);
   auto running = state->run();

@@ -41,6 +41,9 @@ kj::Promise<void> respond_with(Client& client, Response& response, auto params, 
                                auto run) {
   const auto heartbeat_ms = heartbeat_of(params);
   if (!heartbeat_ms) return send_error(response, heartbeat_ms.error());
+  // The stream's output is charged to the account that its connection has now.
+  client.context.accounts.identify(
+      *client.context.gate.with_token(client.caller, params.getCall().getToken().cStr()));
   auto stream = kj::heap<EventStream>(client, sources);
   const milliseconds interval =
       stream->enable_heartbeats(milliseconds(*heartbeat_ms), milliseconds(client.max_heartbeat_ms));

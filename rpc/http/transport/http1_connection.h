@@ -36,6 +36,7 @@ class Http1Connection final : public net::ServedConnection,
 
   std::uint64_t received() const override { return stream_.reads(); }
   bool owes_answers() const override;
+  bool has_open_requests() const override { return state_ != State::kIdle || owes_answers(); }
   /// Finishes the current request with `Connection: close`, and ends streams.
   void stop() override;
   /// Responds with status 503 and closes the connection.

@@ -34,6 +34,7 @@ class Http2Connection final : public net::ServedConnection,
 
   std::uint64_t received() const override { return connection_ ? connection_->received() : received_; }
   bool owes_answers() const override { return connection_ && connection_->owes_answers(); }
+  bool has_open_requests() const override { return connection_ && connection_->has_open_requests(); }
   void stop() override;
   bool reject_partial_requests(std::size_t bytes) override {
     return connection_ && connection_->reject_partial_requests(bytes);

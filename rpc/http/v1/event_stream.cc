@@ -39,7 +39,7 @@ capnp::DynamicStruct::Reader params_of(EncodedEvent& event) {
 
 EventStream::EventStream(const Client& client, std::size_t sources)
     : context_(client.context),
-      connection_(client.options().connection()),
+      connection_(client.options().share()),
       sources_(sources),
       backlog_(context_, connection_,
                [this](std::string_view piece) {

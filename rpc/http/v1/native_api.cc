@@ -52,7 +52,8 @@ Result<void> admit_request(Client& client, const NativeMethod& method, std::stri
     return client.admit_stream(/*has_watches=*/path.ends_with("/watch"));
   }
   // Rejecting new claims keeps their streams from filling the reserved connections.
-  if (path.ends_with("/enqueue") && !client.context.overload.allows_idle_connections())
+  if (path.ends_with("/enqueue") &&
+      !client.context.overload.allows_idle_connections(client.account_connections()))
     return client.admit_stream(/*has_watches=*/false);
   return {};
 }
