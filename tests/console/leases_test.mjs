@@ -87,3 +87,15 @@ test("leases are listed in pages, and a lease shows its remaining time and all a
   await goTo(page, "#/leases/xyz");
   await page.getByText("Invalid lease ID").waitFor();
 });
+
+test("a lease shows its owner", async (t) => {
+  const root = await cluster.enableAuth();
+  const owner = await cluster.addUser(MARKUP);
+  const { lease } = await cluster.call("leases/grant", { ttlMs: 600_000, lease: 1 }, owner);
+  const page = await openPage(t, cluster, "#/leases", { login: root });
+  const row = rowsOf(page, "Leases").filter({ hasText: MARKUP }).filter({ hasText: "Nothing" });
+  await expectText(row, new RegExp(`^0{15}${lease} `));
+  await checkView(page, "leases-owner");
+  await row.getByRole("link").click();
+  await page.getByText(`Owner: ${MARKUP}`).waitFor();
+});

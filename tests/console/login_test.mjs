@@ -35,7 +35,7 @@ test("a wrong password is explained, and opens no password dialog of the browser
 test("the token travels in Authorization, survives a reload, and is revoked by logging out", async (t) => {
   const page = await openPage(t, cluster, "#/locks", { login: root });
   await page.getByRole("heading", { level: 1, name: /Locks/ }).waitFor();
-  const all = ["Overview", "Activity", "Services", "Locks", "Keys", "Leases", "Usage"];
+  const all = ["Overview", "Activity", "Services", "Locks", "Keys", "Leases", "Clients", "Usage"];
   assert.deepEqual(await offeredViews(page), all);
 
   const request = page.waitForRequest(/auth\/show/);
@@ -53,7 +53,7 @@ test("the token travels in Authorization, survives a reload, and is revoked by l
 test("a restricted user starts at the permitted prefix and sees no errors", async (t) => {
   const page = await openPage(t, cluster, "#/", { login: ana });
   await page.getByRole("main").getByText("color").first().waitFor();
-  assert.deepEqual(await offeredViews(page), ["Overview", "Activity", "Locks", "Keys", "Leases"]);
+  assert.deepEqual(await offeredViews(page), ["Overview", "Activity", "Locks", "Keys", "Leases", "Clients"]);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /bank|permission|could not/);
 
   await page.evaluate(() => (location.hash = "#/usage"));
@@ -64,7 +64,7 @@ test("a restricted user starts at the permitted prefix and sees no errors", asyn
 test("a user without permissions is told what to ask for", async (t) => {
   const page = await openPage(t, cluster, "#/keys", { login: guest });
   await page.getByText("You do not have access to this view").waitFor();
-  assert.deepEqual(await offeredViews(page), ["Overview"]);
+  assert.deepEqual(await offeredViews(page), ["Overview", "Clients"]);
 });
 
 test("after a login has expired, the view continues with its input", async (t) => {

@@ -50,6 +50,24 @@ test("each condition leads to a verdict and to advice", async (t) => {
   await page.getByText("tolerates 2 failures").waitFor();
 });
 
+test("a limit that is close is a warning, and does not prevent a transfer", async (t) => {
+  const page = await openPage(t, cluster);
+  const withLink = [
+    "many_connections", "many_watches", "token_expiring", "ended_credentials", "many_tokens",
+    "quota_near_limit", "short_history",
+  ];
+  const conditions = [...withLink, "many_runs", "many_records"].map((name) => ({ name, reason: "a reason" }));
+  await reportMembers(page, {}, { conditions }, { conditions });
+  await verdict(page, "needs attention");
+  const health = page.getByRole("region", { name: "Health" });
+  await health.getByText("Failure tolerance: 1").waitFor();
+  assert.equal(await health.getByText("operating/sharing.md").count(), conditions.length);
+  assert.equal(await health.locator('a[href="#/clients"]').count(), withLink.length);
+  assert.equal(await page.getByRole("table").locator(".badge.tone-warn").count(), 2 * conditions.length);
+  assert.ok(await page.getByRole("button", { name: "Transfer leadership" }).isEnabled());
+  await checkView(page, "overview-limits");
+});
+
 test("the failure tolerance is the member's value, or is counted if the member reports none", async (t) => {
   const page = await openPage(t, cluster);
   const health = page.getByRole("region", { name: "Health" });

@@ -22,7 +22,7 @@ test("off loopback, the console is read-only and explains why", async (t) => {
   await page.getByText("This only prevents mistakes").click();
   await page.getByText("--ui write").waitFor();
   assert.equal(await page.getByRole("button", { name: /edit|delete|new/i }).count(), 0);
-  assert.equal(await page.getByRole("navigation", { name: "Views" }).getByRole("link").count(), 7);
+  assert.equal(await page.getByRole("navigation", { name: "Views" }).getByRole("link").count(), 8);
   await checkView(page, "read-only");
 });
 
@@ -80,7 +80,7 @@ test("every view works behind nginx with TLS, and stays under the path prefix", 
   await put("through-proxy", proxied);
   await page.getByRole("main").getByText("through-proxy").first().waitFor();
 
-  for (const name of ["Overview", "Activity", "Services", "Locks", "Leases", "Usage"]) {
+  for (const name of ["Overview", "Activity", "Services", "Locks", "Leases", "Clients", "Usage"]) {
     await page.getByRole("navigation", { name: "Views" }).getByRole("link", { name }).click();
     await page.getByRole("heading", { level: 1, name }).waitFor();
     await page.getByText("Loading…").first().waitFor({ state: "detached" });

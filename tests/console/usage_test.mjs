@@ -59,6 +59,14 @@ test("prefixes, services, locks and users are ranked by memory", async (t) => {
   await page.getByText("holdfast usage --limit 50").waitFor();
 });
 
+test("the records of runs are ranked by lock", async (t) => {
+  await cluster.call("locks/acquire", { acquire: { lock: "nightly", lease: await grant(), once: "monday" } });
+  const page = await openPage(t, cluster, "#/usage");
+  await expectRanking(page, "Records of runs by lock", [["nightly", "1"]]);
+  const target = await table(page, "Records of runs").getByRole("link").getAttribute("href");
+  assert.equal(target, "#/locks/nightly");
+});
+
 test("a prefix has its own URL, and names link to the other views", async (t) => {
   const page = await openPage(t, cluster, "#/usage");
   for (const [name, heading] of [["web", "web"], ["deploy", "deploy"], ["shop/flags", "flags"]]) {

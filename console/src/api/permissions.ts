@@ -54,11 +54,18 @@ export function canPrefix(access: Access, kind: Kind, prefix: Bytes): boolean {
   return permitted(access, kind).some(({ begin, end }) => begin <= first && prefixEnd(first) <= end);
 }
 
+function toKeyRange({ begin, end }: Range): Schemas["KeyRange"] {
+  if (end === prefixEnd(begin)) return { prefix: bytes(begin) };
+  if (end === `${begin}\0`) return { key: bytes(begin) };
+  return { begin: bytes(begin), end: end === unbounded ? "" : bytes(end) };
+}
+
+/** Returns the range as a prefix or a single name if possible. An empty `end` is unbounded. */
+export function keyRangeOf(begin: Bytes, end: Bytes): Schemas["KeyRange"] {
+  return toKeyRange({ begin: binary(begin), end: binary(end) || unbounded });
+}
+
 /** Returns the places where a user can start: prefixes, single names and other ranges. */
 export function scopes(access: Access, kind: Kind): Schemas["KeyRange"][] {
-  return permitted(access, kind).map(({ begin, end }) => {
-    if (end === prefixEnd(begin)) return { prefix: bytes(begin) };
-    if (end === `${begin}\0`) return { key: bytes(begin) };
-    return { begin: bytes(begin), end: end === unbounded ? "" : bytes(end) };
-  });
+  return permitted(access, kind).map(toKeyRange);
 }

@@ -5,6 +5,7 @@ import type { Method, Outcome, Request, Response } from "./types";
 
 const serializableMethods = new Set<Method>([
   "auth/show",
+  "cluster/quotas",
   "config/browse",
   "config/changes",
   "config/get",

@@ -1,7 +1,7 @@
 // The page of one lease: its remaining time, and everything that is attached to it.
 import { type Int64, useLive, useStale } from "../api";
 import { Card, Command, Empty, formatId, href, Loaded, Page, Pager, Stat, Table, usePages } from "../ui";
-import { AttachmentName, attachmentOf, formatTtl, hasTtl, Remaining } from "./parts";
+import { AttachmentName, attachmentOf, formatTtl, hasTtl, Owner, Remaining } from "./parts";
 import { type Lease, readLease } from "./store";
 
 /** No watch reports renewals. */
@@ -16,7 +16,11 @@ export function LeasePage({ id }: { id: Int64 }) {
   });
   const lease = live.data?.lease;
   return (
-    <Page title={`Lease ${formatId(id)}`} crumbs={[{ label: "Leases", href: href("leases") }]}>
+    <Page
+      title={`Lease ${formatId(id)}`}
+      subtitle={lease?.owner && <>Owner: <Owner lease={lease} /></>}
+      crumbs={[{ label: "Leases", href: href("leases") }]}
+    >
       {lease && <Times lease={lease} />}
       <Card title={lease && "Attached"} flush>
         <Loaded live={live}>{() => (lease ? <Attachments lease={lease} /> : <MissingLease />)}</Loaded>
@@ -28,7 +32,8 @@ export function LeasePage({ id }: { id: Int64 }) {
 }
 
 function Times({ lease }: { lease: Lease }) {
-  const hint = useStale() ? "Only the leader knows this time" : "unless the lease is renewed";
+  const renewal = lease.unlocked ? "An operator has stopped the renewals" : "unless the lease is renewed";
+  const hint = useStale() ? "Only the leader knows this time" : renewal;
   return (
     <div class="stats">
       <Stat label="Remaining" value={<Remaining lease={lease} />} hint={hasTtl(lease) && hint} />

@@ -16,7 +16,7 @@ import {
   Table,
   usePages,
 } from "../ui";
-import { AttachmentName, attachmentOf, formatTtl, Remaining } from "./parts";
+import { AttachmentName, attachmentOf, formatTtl, Owner, Remaining } from "./parts";
 import { type Lease, readLeases } from "./store";
 
 /** No watch reports leases. */
@@ -63,6 +63,7 @@ function LookupForm() {
 }
 
 function LeaseTable({ leases }: { leases: Lease[] }) {
+  const owner = { header: "Owner", cell: (lease: Lease) => <Owner lease={lease} /> };
   return (
     <Table
       label="Leases"
@@ -71,6 +72,7 @@ function LeaseTable({ leases }: { leases: Lease[] }) {
       empty="The leases on this page have ended."
       columns={[
         { header: "Lease", cell: ({ lease }) => <LeaseLink id={lease} /> },
+        ...(leases.some((lease) => lease.owner) ? [owner] : []),
         { header: "Attached", cell: (lease) => <FirstAttachments lease={lease} /> },
         { header: "TTL", numeric: true, secondary: true, cell: formatTtl },
         { header: "Remaining", numeric: true, cell: (lease) => <Remaining lease={lease} /> },

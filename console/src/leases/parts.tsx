@@ -38,6 +38,10 @@ export function AttachmentName({ attachment: { name, target } }: { attachment: A
   return target ? <a href={target}>{text}</a> : text;
 }
 
+export function Owner({ lease: { owner } }: { lease: Lease }) {
+  return owner ? <bdi class="wrap">{formatName(owner)}</bdi> : <span class="muted">No user</span>;
+}
+
 /** The longest possible TTL, which a Consul session without a TTL has. */
 const UNLIMITED_TTL_MS = 9e12;
 

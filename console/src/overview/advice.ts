@@ -5,6 +5,8 @@ export interface Advice {
   action: string;
   /** Commands that help to diagnose the problem. None of them changes the cluster. */
   commands?: string[];
+  /** The text of a link to the Clients view, if that view shows the cause. */
+  clientsLink?: string;
   /** Where the manual describes the procedure. */
   manual: string;
 }
@@ -21,7 +23,79 @@ export const NO_QUORUM: Advice = {
   manual: "operating/runbook.md, “Recover from quorum loss”, if a majority is permanently lost",
 };
 
+const SHARING = "operating/sharing.md";
+
+/** Warnings about a limit that is close. A member with these conditions is healthy. */
+const BY_LIMIT: Record<string, Advice> = {
+  many_connections: {
+    title: "Many connections",
+    action:
+      "At the limit, the member closes the idle connections of the largest account. Fix the client that " +
+      "leaks connections, or raise --max-connections.",
+    clientsLink: "Show the connections of each client",
+    manual: SHARING,
+  },
+  many_watches: {
+    title: "Many watches",
+    action:
+      "At the limit, the member rejects new watches of the largest account. Fix the client that leaks " +
+      "watches, or give the member more memory.",
+    clientsLink: "Show the watches of each client",
+    manual: SHARING,
+  },
+  token_expiring: {
+    title: "Token expiring",
+    action: "Issue a new token, and give it to the clients before the old token expires.",
+    clientsLink: "Show the expiring tokens",
+    manual: SHARING,
+  },
+  ended_credentials: {
+    title: "Ended credentials",
+    action: "Give each of these clients a new token or the current password before you restart a member.",
+    clientsLink: "Show the clients with ended credentials",
+    manual: SHARING,
+  },
+  many_tokens: {
+    title: "Many tokens",
+    action: "Find the client that logs in for every request. Make it reuse its login, or issue it a token.",
+    clientsLink: "Show the logins of each user",
+    manual: SHARING,
+  },
+  quota_near_limit: {
+    title: "Quota nearly full",
+    action:
+      "A full quota rejects new data in its scopes, unless the quota only warns. Delete data in these " +
+      "scopes, or raise the quota.",
+    clientsLink: "Show the quotas",
+    manual: SHARING,
+  },
+  many_runs: {
+    title: "Many run records",
+    action:
+      "Find the locks with the most runs, and give their runs a shorter retention. You can also forget old " +
+      "runs, but a forgotten run can be granted again.",
+    commands: ["holdfast usage", "holdfast runs"],
+    manual: SHARING,
+  },
+  many_records: {
+    title: "Many records",
+    action: "The cluster rejects new records of this kind at the limit. Remove the unused records.",
+    manual: SHARING,
+  },
+  short_history: {
+    title: "Short history",
+    action:
+      "Rollbacks and watches cannot start before the oldest retained change. Find the client that writes " +
+      "the most data, or raise the limit that the member names.",
+    clientsLink: "Show the busiest clients and prefixes",
+    manual: SHARING,
+  },
+};
+
+export const LIMIT_WARNINGS = Object.keys(BY_LIMIT);
+
 const BY_CONDITION: Record<string, Advice> = {
+  ...BY_LIMIT,
   unreachable: {
     title: "Unreachable",
     action:

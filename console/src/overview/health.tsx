@@ -1,6 +1,6 @@
 // The verdict on the cluster's health, followed by each problem and its fix.
 import type { Live } from "../api";
-import { Badge, Command, Icon } from "../ui";
+import { Badge, Command, href, Icon } from "../ui";
 import {
   problemsOf, reducedToleranceOf, toleranceBadgeOf, verdictOf, type Problem, type Verdict,
 } from "./diagnosis";
@@ -21,6 +21,7 @@ function ProblemItem({ problem }: { problem: Problem }) {
       </div>
       <div>
         <p>{problem.action}</p>
+        {problem.clientsLink && <p><a href={href("clients")}>{problem.clientsLink}</a></p>}
         {problem.commands?.map((command) => <Command key={command} text={command} />)}
         <p class="muted small">Manual: {problem.manual}</p>
       </div>

@@ -1,7 +1,7 @@
 // The table of members.
 import { useSession } from "../api";
 import { Badge, Meter, Table, formatId, formatSize, plural } from "../ui";
-import { adviceFor } from "./advice";
+import { adviceFor, LIMIT_WARNINGS } from "./advice";
 import { causesOf } from "./diagnosis";
 import { hasCondition, lagOf, type Member, type Snapshot } from "./snapshot";
 
@@ -31,7 +31,7 @@ function Role({ member, leader }: { member: Member; leader: string }) {
   return <>{campaigns ? "Candidate" : "Follower"}</>;
 }
 
-const MILD_CONDITIONS = ["low_memory", "behind", "clock_skew", "not_voting"];
+const MILD_CONDITIONS = ["low_memory", "behind", "clock_skew", "not_voting", ...LIMIT_WARNINGS];
 
 function Conditions({ member }: { member: Member }) {
   const causes = causesOf(member);

@@ -2,6 +2,7 @@ import type { FunctionComponent } from "preact";
 import { ActivityView } from "../activity";
 import { type Access, can, type Kind } from "../api";
 import { session } from "../api/session";
+import { ClientsView } from "../clients";
 import { KeysView } from "../keys";
 import { LeasesView } from "../leases";
 import { LocksView } from "../locks";
@@ -56,6 +57,7 @@ export const views: View[] = [
     needs: ["administer", "cluster"],
     alsoFor: DATA,
   },
+  { path: "clients", label: "Clients", icon: "user", component: ClientsView },
   { path: "usage", label: "Usage", icon: "usage", component: UsageView, needs: ["administer", "cluster"] },
 ];
 

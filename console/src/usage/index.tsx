@@ -74,19 +74,17 @@ function NothingStored({ prefix }: { prefix: Bytes }) {
 
 function Rankings({ report: { usage, memory }, prefix }: { report: Report; prefix: Bytes }) {
   // Leases have no names, so a prefix does not filter them.
-  const kinds = KINDS.filter(({ field }) => prefix === "" || field !== "leases");
-  const used = kinds.filter(({ field }) => usage[field].largest.length > 0);
+  const kinds = KINDS.filter(({ field }) => prefix === "" || field !== "leases").flatMap((kind) => {
+    const list = usage[kind.field]; // An older member reports no runs.
+    return list ? [{ ...kind, list }] : [];
+  });
+  const used = kinds.filter(({ list }) => list.largest.length > 0);
   return (
     <>
       <div class="stats">
         {memory && <Quota memory={memory} />}
-        {kinds.map(({ field, label, item }) => (
-          <Stat
-            key={field}
-            label={label}
-            value={formatSize(usage[field].bytes)}
-            hint={plural(usage[field].count, item)}
-          />
+        {kinds.map(({ field, label, item, list }) => (
+          <Stat key={field} label={label} value={formatSize(list.bytes)} hint={plural(list.count, item)} />
         ))}
       </div>
       {used.length === 0 ? (
@@ -96,7 +94,7 @@ function Rankings({ report: { usage, memory }, prefix }: { report: Report; prefi
       ) : (
         <div class="usage-rankings">
           {used.map((kind) => (
-            <Ranking key={kind.field} kind={kind} list={usage[kind.field]} />
+            <Ranking key={kind.field} kind={kind} list={kind.list} />
           ))}
         </div>
       )}
@@ -110,7 +108,7 @@ export function UsageView() {
   const live = useLive((signal) => readReport(prefix, limit, signal), [JSON.stringify(prefix), limit], {
     everyMs: REFRESH_INTERVAL_MS,
   });
-  const hasMore = KINDS.some(({ field }) => live.data?.usage[field].largest.length === DEFAULT_LIMIT);
+  const hasMore = KINDS.some(({ field }) => live.data?.usage[field]?.largest.length === DEFAULT_LIMIT);
   const command = [
     "usage",
     ...(limit === DEFAULT_LIMIT ? [] : ["--limit", String(limit)]),

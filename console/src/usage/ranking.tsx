@@ -18,10 +18,11 @@ export const KINDS: UsageKind[] = [
   { field: "services", label: "Services", item: "instance", title: "Largest services" },
   { field: "locks", label: "Locks", item: "claim", title: "Largest locks" },
   { field: "leases", label: "Leases", item: "lease", title: "Leases by user" },
+  { field: "runs", label: "Runs", item: "run", title: "Records of runs by lock" },
 ];
 
 /** Returns the URL at which another view shows the group, if there is one and the user may open it. */
-function viewHref(field: Exclude<Field, "leases">, { name, isPrefix }: Group): string | undefined {
+function viewHref(field: Exclude<Field, "leases" | "runs">, { name, isPrefix }: Group): string | undefined {
   if (isPrefix) {
     if (!canPrefix("read", field, name)) return undefined;
     if (field !== "keys") return href(field, undefined, { q: formatName(name) });
@@ -35,7 +36,7 @@ function viewHref(field: Exclude<Field, "leases">, { name, isPrefix }: Group): s
 function Name({ field, group }: { field: Field; group: Group }) {
   const name = formatName(group.name);
   if (field === "leases") return name ? <span class="wrap">{name}</span> : <span class="muted">No user</span>;
-  const target = viewHref(field, group);
+  const target = viewHref(field === "runs" ? "locks" : field, group);
   if (!group.isPrefix) return <span class="mono wrap">{target ? <a href={target}>{name}</a> : name}</span>;
   return (
     <div class="usage-prefix">

@@ -1,0 +1,39 @@
+// Reads the use of the cluster by its clients, and the quotas.
+import { collect, read, RequestError, type Response, type Schemas } from "../api";
+
+export type Report = Response<"cluster/clients">;
+export type Quota = Schemas["Cluster.Quota"];
+
+const MAX_QUOTAS = 1000;
+
+/** Returns null if the member is too old to have the method. */
+async function ifSupported<T>(reading: Promise<T>): Promise<T | null> {
+  try {
+    return await reading;
+  } catch (thrown) {
+    // An unknown method has no error code of its own.
+    if (thrown instanceof RequestError && thrown.message.startsWith("there is no method")) return null;
+    throw thrown;
+  }
+}
+
+/** An empty `user` selects all clients that the caller may see. */
+export function readReport(user: string, limit: number, signal: AbortSignal): Promise<Report | null> {
+  return ifSupported(read("cluster/clients", { user, limit }, signal));
+}
+
+export const shareOf = ({ usedBytes, bytes }: Quota) => Number(usedBytes) / Number(bytes);
+
+/** Returns the fullest quota first. A member that is too old has no quotas. */
+export async function readQuotas(signal: AbortSignal): Promise<Quota[]> {
+  const listed = await ifSupported(
+    collect(
+      async (page) => {
+        const list = await read("cluster/quotas", { page }, signal);
+        return [list.quotas, list.page];
+      },
+      { limit: MAX_QUOTAS },
+    ),
+  );
+  return listed?.items.sort((a, b) => shareOf(b) - shareOf(a)) ?? [];
+}
