@@ -52,13 +52,23 @@ func AtLeast(hold time.Duration) LockOption {
 	return func(c *claim) { c.setDuration("atLeastMs", "the minimum hold time", hold) }
 }
 
-// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days. A
-// request that is interrupted or may have lost its grant fails with ErrUnknown, because the grant may have
-// used up the run.
+// Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days, or for
+// the time of Keep. A request that is interrupted or may have lost its grant fails with ErrUnknown, because
+// the grant may have used up the run.
 func Once(run string) LockOption {
 	return func(c *claim) {
 		if c.fields["once"] = run; run == "" {
 			c.invalid = reject(ErrInvalidArgument, "the run of Once is empty; use a name, such as the date")
+		}
+	}
+}
+
+// Keep sets how long the cluster remembers the run of Once or RunOnce, from 1 s to the default of 30 days.
+// After that time, the run can be granted again. Keep needs feature level 12.
+func Keep(retention time.Duration) LockOption {
+	return func(c *claim) {
+		if c.fields["keepMs"] = milliseconds(retention); retention < time.Second {
+			c.invalid = reject(ErrInvalidArgument, "the retention of Keep is %v; use at least 1s", retention)
 		}
 	}
 }

@@ -95,6 +95,9 @@ type authenticator struct {
 
 	mu    sync.Mutex
 	login *login // the newest login, or nil if the next attempt must log in
+
+	loggedToken     string // the last token whose rejection was logged; guarded by mu
+	isPasswordWrong bool   // since the last successful login; belongs to the login in progress
 }
 
 // A login is shared by all calls that need a token. The fields are constant once done is closed.
@@ -183,9 +186,34 @@ func (a *authenticator) logIn(ctx context.Context, l, previous *login) {
 	body := object{"user": a.user, "password": l.password}
 	l.err = a.client.retry(ctx, &request{method: "auth/logIn", body: body, result: &result, anonymous: true})
 	l.token, l.expires = result.Token, time.Now().Add(5*time.Second)
-	if hasCode(l.err, "auth_off", ErrNotEnabled) {
+	switch {
+	case l.err == nil:
+		a.isPasswordWrong = false
+	case hasCode(l.err, "auth_off", ErrNotEnabled):
 		l.err, l.expires = nil, time.Now().Add(time.Minute)
+	case hasCode(l.err, ErrWrongPassword) && !a.isPasswordWrong:
+		a.isPasswordWrong = true
+		a.logRejection(fmt.Sprintf("of user %q", a.user), failureOf(l.err))
 	}
+}
+
+func (a *authenticator) logRejection(subject string, f *failure) {
+	a.client.outages.print(fmt.Sprintf("holdfast: the cluster rejected the login %s: %s: %s",
+		subject, f.Code, f.Message))
+}
+
+// reloadToken reports whether another token has replaced the rejected token.
+func (a *authenticator) reloadToken(ctx context.Context, rejected string, f *failure) bool {
+	if trim(a.secret.reload(ctx)) != rejected {
+		return true
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if rejected != a.loggedToken {
+		a.loggedToken = rejected
+		a.logRejection("with the configured token", f)
+	}
+	return false
 }
 
 // refresh handles the rejection of an attempt that used token, and reports whether a retry may succeed.
@@ -194,7 +222,7 @@ func (a *authenticator) refresh(ctx context.Context, token string, f *failure) b
 		return false
 	}
 	if a.user == "" {
-		return trim(a.secret.reload(ctx)) != token
+		return a.reloadToken(ctx, token, f)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

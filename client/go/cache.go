@@ -144,8 +144,9 @@ func (c *cache) save(source cacheSource) {
 
 // discardIfDenied deletes the file after a permission error, because a restart during an outage would otherwise
 // restore the access. Writing resumes only after a member has granted access to the data again.
-func (c *cache) discardIfDenied(err error) {
-	if c == nil || !isDenial(err) {
+// Rejected credentials delete the file only at the start, because they may be being rotated.
+func (c *cache) discardIfDenied(err error, isStart bool) {
+	if c == nil || !(hasCode(err, ErrPermissionDenied) || isStart && isDenial(err)) {
 		return
 	}
 	c.mu.Lock()

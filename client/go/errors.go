@@ -53,6 +53,9 @@ func (c Code) Error() string { return string(c) }
 type RejectedError struct {
 	Code    Code
 	Message string
+	// Reason is a more specific cause than the code, such as "quota_exceeded" with ErrDiskFull. It is empty
+	// if the member reported none.
+	Reason string
 	// Revision is the key's current revision with ErrRevisionMismatch, and the oldest available revision
 	// with ErrCompacted.
 	Revision uint64

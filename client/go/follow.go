@@ -72,7 +72,7 @@ func (c *Client) follow(ctx context.Context, prefix string, validate validator,
 		defer stopWriter()
 		name := fmt.Sprintf("the settings under %q", prefix)
 		return c.keepCurrent(ctx, &f.subscription, &f.freshness, name, func() (err error) {
-			defer func() { cache.discardIfDenied(err) }()
+			defer func() { cache.discardIfDenied(err, false) }()
 			if !at.known {
 				if at, err = f.reread(ctx, c, prefix); err != nil {
 					return err
@@ -103,7 +103,7 @@ func (f *Settings) readFirst(ctx context.Context, c *Client, prefix string) (pos
 		}
 		err = reject(ErrInvalidArgument, "the settings under %q are invalid: %v", prefix, f.rejection)
 	} else if !hasCode(err, ErrUnavailable) {
-		f.cache.discardIfDenied(err)
+		f.cache.discardIfDenied(err, true)
 		return at, err
 	}
 	if f.cache == nil {

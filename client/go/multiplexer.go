@@ -29,6 +29,7 @@ type watch struct {
 	token       string        // of the last opening
 	responder   *route        // the last route that delivered a response
 	established bool          // a member has accepted the watch, so the application is not waiting for it
+	wasEnded    bool          // a member has ended the watch, and has not accepted it since
 	healthy     bool          // the watch has lasted for healthyAfter since it was added
 	last        *failure      // always guarded
 }
@@ -49,6 +50,7 @@ type multiplexer struct {
 	consolidateAt time.Time           // zero unless the set of watches has changed
 	failedOver    bool                // the next healthy stream sets rebalanceAt
 	rebalanceAt   time.Time
+	sharedRetryAt time.Time // of the watches that have failed individually
 
 	// The result of the last failed stream, also guarded by mu.
 	pace              backoff
@@ -77,12 +79,23 @@ func (c *Client) runWatch(ctx context.Context, w *watch) error {
 			return f.rejection()
 		}
 		if w.established {
-			c.outages.pause(ctx, pace.nextInBackground())
+			c.outages.pause(ctx, c.watches.sharePause(pace.nextInBackground()))
 		} else {
 			pace.wait(ctx)
 		}
 	}
 	return waitEnded(ctx, "streams/watch")
+}
+
+// sharePause adjusts the pause of one watch, so that watches that fail together return on few streams.
+func (m *multiplexer) sharePause(pause time.Duration) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if rest := time.Until(m.sharedRetryAt); rest > 0 && rest <= 2*pause {
+		return rest
+	}
+	m.sharedRetryAt = time.Now().Add(pause)
+	return pause
 }
 
 // carry adds the watch, and returns when the watch or ctx has ended.
@@ -225,17 +238,18 @@ func (m *multiplexer) openingDelay(now time.Time) time.Duration {
 // times.
 func (m *multiplexer) openPending() {
 	var batch []*watch
+	absorbs := false // A watch that keeps failing must not interrupt the other watches with each retry.
 	for w := range m.pending {
-		batch = append(batch, w)
+		batch, absorbs = append(batch, w), absorbs || !w.wasEnded
 	}
 	m.pending, m.isAwaited = map[*watch]struct{}{}, false
-	for size := len(batch); len(m.streams) > 0; {
+	for size := len(batch); absorbs && len(m.streams) > 0; {
 		s := m.streams[len(m.streams)-1]
 		if s.size > size || s.isFull || !m.canReopen(s) {
 			break
 		}
 		size += s.size
-		batch = append(batch, m.close(s)...)
+		batch = append(m.close(s), batch...) // A member that is short of memory rejects the last watches.
 	}
 	m.open(batch, nil)
 }

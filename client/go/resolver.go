@@ -68,7 +68,7 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 		name := fmt.Sprintf("the instances of service %q", service)
 		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, func() error {
 			err := w.run(ctx, limit/2)
-			cache.discardIfDenied(err)
+			cache.discardIfDenied(err, !isDone(r.subscription.ready))
 			return err
 		})
 	})

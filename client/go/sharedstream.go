@@ -30,12 +30,14 @@ type sharedStream struct {
 	watches     map[string]*watch   // by ID; empty once the stream is closed
 	incomplete  map[*watch]struct{} // before the end of their first state, or inside a batch of events
 	trial       *route              // the whole client moves to this member if the stream becomes healthy
+	ended       int                 // the number of watches that the member has ended
 	lostLeader  bool
 	isHealthy   bool
 	confirmedAt time.Time
 }
 
-func (s *sharedStream) hasRemoved() bool { return len(s.watches) < s.size }
+// hasRemoved reports whether the member still serves a watch that has left the stream.
+func (s *sharedStream) hasRemoved() bool { return len(s.watches)+s.ended < s.size }
 
 // open starts as many streams as the batch needs. The caller must hold m.mu.
 func (m *multiplexer) open(batch []*watch, trial *route) {
@@ -148,9 +150,10 @@ func (s *sharedStream) dispatch(e *event) error {
 	case e.name == "ended":
 		f := e.failure(s.responder)
 		s.owner.client.record(context.Background(), s.responder, f)
+		s.ended, w.wasEnded = s.ended+1, true
 		s.owner.end(w, f)
 	default:
-		w.established = true
+		w.established, w.wasEnded = true, false
 		s.track(w, e)
 		s.deliver(w, e)
 	}

@@ -141,7 +141,8 @@ func failureOf(err error) *failure {
 	if !ok {
 		return fail(temporary, "%v", err)
 	}
-	return (&failure{Code: rejected.Code, Message: rejected.Message, local: true}).classify(0)
+	f := &failure{Code: rejected.Code, Message: rejected.Message, Reason: rejected.Reason, local: true}
+	return f.classify(0)
 }
 
 // classify sets the class from the code. The status is 0 for an error in an event stream.
@@ -176,5 +177,5 @@ func (f *failure) isFromStateMachine() bool {
 func (f *failure) blamesMember() bool { return f.class != refused && !f.isBackpressure() }
 
 func (f *failure) rejection() *RejectedError {
-	return &RejectedError{Code: f.Code, Message: f.Message, Revision: uint64(f.Revision)}
+	return &RejectedError{Code: f.Code, Message: f.Message, Reason: f.Reason, Revision: uint64(f.Revision)}
 }

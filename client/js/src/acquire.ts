@@ -41,6 +41,11 @@ export interface LockOptions extends CampaignOptions {
    * undecided, for example because it is aborted, fails with an UnknownOutcomeError.
    */
   once?: string | undefined;
+  /**
+   * How long the cluster remembers the run, from 1 s to the default of 30 days. After that time, the run can
+   * be granted again. It needs feature level 12.
+   */
+  keepMs?: number | undefined;
   /** The minimum hold time, counted from the grant. It outlasts the release. */
   atLeastMs?: number | undefined;
 }
@@ -60,6 +65,7 @@ export const lockChecks = {
   permits: check.integer(1, 2 ** 32 - 1),
   also: check.arrayOf(check.nonEmptyText),
   once: check.nonEmptyText,
+  keepMs: check.durationFrom(1000),
   atLeastMs: check.durationFrom(0),
 };
 
@@ -143,6 +149,7 @@ function describeTerms(lock: string, options: AcquireOptions, value: string | un
     queue: options.alwaysQueues ?? options.waitMs !== 0,
     owner: options.owner ?? `${hostname()}:${String(process.pid)}`,
     delayMs: wholeMs(options.delayMs),
+    keepMs: wholeMs(options.keepMs),
     atLeastMs: wholeMs(options.atLeastMs),
   };
 }

@@ -1,7 +1,7 @@
 // Ref: docs/internals/client-protocol.md, "Authentication".
 import { hasCode, RejectedError } from "./errors.js";
 import { Failure } from "./failure.js";
-import type { Credentials } from "./options.js";
+import type { Config, Credentials } from "./options.js";
 import { now } from "./time.js";
 import { type Limits, settles } from "./waiting.js";
 
@@ -13,13 +13,17 @@ type LogIn = (request: { user: string; password: string }) => Promise<{ token: s
 /** Supplies the token for each attempt. Concurrent calls share one login. */
 export class Auth {
   readonly #credentials: Credentials;
+  readonly #warn: (message: string) => void;
   readonly #send: LogIn;
   #loginToken: string | undefined;
   #login: Promise<void> | undefined;
   #anonymousUntil = 0;
   #wrong: { password: string; message: string; until: number } | undefined;
+  /** The last token whose rejection was logged. */
+  #loggedToken: string | undefined;
 
-  constructor(credentials: Credentials, send: LogIn) {
+  constructor({ credentials, warn }: Config, send: LogIn) {
+    this.#warn = warn;
     this.#credentials = credentials;
     this.#send = send;
   }
@@ -50,7 +54,12 @@ export class Auth {
     const { password, token } = this.#credentials;
     if (token) {
       token.reload();
-      return token.reveal() !== used;
+      const isReplaced = token.reveal() !== used;
+      if (!isReplaced && used !== this.#loggedToken) {
+        this.#loggedToken = used;
+        this.#logRejection("with the configured token", failure);
+      }
+      return isReplaced;
     }
     if (this.#loginToken === used) this.#loginToken = undefined;
     this.#anonymousUntil = 0;
@@ -63,6 +72,7 @@ export class Auth {
     }
     try {
       this.#loginToken = (await this.#send({ user: this.#credentials.user, password })).token;
+      this.#wrong = undefined;
     } catch (error) {
       if (!(error instanceof RejectedError)) throw error;
       if (hasCode(error, "auth_off", "not_enabled")) {
@@ -70,9 +80,14 @@ export class Auth {
         return;
       }
       if (error.code === "wrong_password") {
+        if (!this.#wrong) this.#logRejection(`of user "${this.#credentials.user}"`, error);
         this.#wrong = { password, message: error.message, until: now() + WRONG_PASSWORD_PAUSE_MS };
       }
       throw Failure.fromError({ code: error.code, message: error.message });
     }
+  }
+
+  #logRejection(subject: string, { code, message }: Failure | RejectedError): void {
+    this.#warn(`the cluster rejected the login ${subject}: ${code}: ${message}`);
   }
 }

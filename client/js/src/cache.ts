@@ -73,9 +73,12 @@ export class Cache<T> {
     if (this.#source) this.store(this.#source);
   }
 
-  /** Deletes the file if the error of a read or a watch is a denial. Never rejects. */
-  async deleteIfDenied(error: unknown): Promise<void> {
-    if (this.#isDenied || !hasCode(error, "permission_denied", ...CREDENTIALS)) return;
+  /**
+   * Deletes the file if the error of a read or a watch is a denial. Rejected credentials delete the file
+   * only at the start, because they may be being rotated. Never rejects.
+   */
+  async deleteIfDenied(error: unknown, { isStart = false } = {}): Promise<void> {
+    if (this.#isDenied || !hasCode(error, "permission_denied", ...isStart ? CREDENTIALS : [])) return;
     this.#isDenied = true;
     try {
       await this.#core.accessFile(() => deleteCacheFile(this.#path));

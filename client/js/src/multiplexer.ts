@@ -98,7 +98,8 @@ export class Multiplexer {
     const absorbs = this.#isHealthy() && batch.some(({ failures }) => failures === 0);
     for (const stream of absorbs ? [...this.#streams].reverse() : []) {
       if (stream.size > batch.length || stream.size + batch.length > MAX_WATCHES) break;
-      if (stream.canReopen) batch.push(...this.#close(stream));
+      // A member that is short of memory rejects the last watches.
+      if (stream.canReopen) batch.unshift(...this.#close(stream));
     }
     this.#batches.push(...this.#pack(batch));
   }
@@ -170,7 +171,7 @@ export class Multiplexer {
     this.#firstChangeAt = undefined;
     const streams = [...this.#streams];
     const watchers = streams.flatMap((stream) => stream.watchers);
-    const hasRemoved = streams.reduce((sum, { size }) => sum + size, 0) > watchers.length;
+    const hasRemoved = streams.some((stream) => stream.hasRemoved);
     if (!hasRemoved && streams.length <= this.#pack(watchers).length) return;
     if (this.#canReopenAll()) this.#reopenAll();
     else this.#scheduleConsolidation();

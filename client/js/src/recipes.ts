@@ -18,7 +18,7 @@ export interface LeadOptions extends Omit<CampaignOptions, "waitMs"> {
   signal?: AbortSignal | undefined;
 }
 
-export interface RunOnceOptions extends CampaignOptions, Pick<LockOptions, "atLeastMs"> {
+export interface RunOnceOptions extends CampaignOptions, Pick<LockOptions, "atLeastMs" | "keepMs"> {
   /**
    * The longest wait for an earlier run that still holds the lock, after which the call fails with
    * `wait_timed_out`. By default, the wait is unlimited.
@@ -31,7 +31,7 @@ export type RunOutcome = "ran" | "claimed_elsewhere" | "unknown";
 
 /** @internal */
 export const leadChecks = { ...check.without(campaignChecks, "waitMs"), value: check.text };
-const runOnceChecks = { ...campaignChecks, atLeastMs: lockChecks.atLeastMs };
+const runOnceChecks = { ...campaignChecks, atLeastMs: lockChecks.atLeastMs, keepMs: lockChecks.keepMs };
 
 /** A term that lasts this long resets the pause between campaigns. */
 const STABLE_TERM_MS = 5000;

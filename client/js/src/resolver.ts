@@ -133,6 +133,7 @@ export class Resolver implements Disposable {
       await resolver.#start(core, first, limits);
     } catch (error) {
       resolver.close();
+      await resolver.#cache?.deleteIfDenied(error, { isStart: true });
       throw error;
     }
     core.supervise(`watching the service ${service}`, resolver.#scope.signal, () => {

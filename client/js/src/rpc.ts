@@ -78,7 +78,7 @@ export class Rpc {
     this.transport = new Transport(config.tls);
     this.#outage = new OutageLog(config, closing);
     // A login skips the queue, because the queued calls wait for it.
-    this.#auth = new Auth(config.credentials, (request) =>
+    this.#auth = new Auth(config, (request) =>
       this.#run("auth/logIn", request, { signal: stopped, deadline: now() + config.timeoutMs }));
     onAbort(stopped, () => { this.members.close(); });
   }

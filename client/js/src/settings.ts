@@ -92,7 +92,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
       await core.rpc.within(settings.#start(limits), { ...limits, deadline: Infinity });
     } catch (error) {
       settings.close();
-      await settings.#cache?.deleteIfDenied(error);
+      await settings.#cache?.deleteIfDenied(error, { isStart: true });
       throw error;
     }
     core.supervise(`following "${prefix}"`, settings.#scope.signal, () =>

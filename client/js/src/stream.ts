@@ -58,6 +58,8 @@ export class WatchStream {
   readonly #openedAt = now();
   #doubtsLeader = false;
   #isStable = false;
+  /** The number of watches that the member has ended. */
+  #ended = 0;
 
   /** The number of watches in the request, including those that have left. */
   readonly size: number;
@@ -82,6 +84,11 @@ export class WatchStream {
 
   get isClosed(): boolean {
     return this.#ids.size === 0;
+  }
+
+  /** True if the member still serves a watch that has left. */
+  get hasRemoved(): boolean {
+    return this.#ids.size + this.#ended < this.size;
   }
 
   /** True if a reopening would discard no partial state, and would not have to wait for a leader. */
@@ -121,6 +128,7 @@ export class WatchStream {
     if (!target) return;
     const { watcher, request } = target;
     if (event.failure) {
+      this.#ended++;
       onEnded(watcher, event.failure);
       return;
     }

@@ -24,7 +24,7 @@ _REJECTED = _LOST + "the cluster rejected its fencing token"
 
 
 def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: float, once: str | None,
-               at_least: float) -> Json:
+               at_least: float, keep: float | None) -> Json:
     """Returns the fields of an acquire request that depend on the mode."""
     flag("shared", shared)
     if permits is not None and (shared or permits < 1):
@@ -32,7 +32,8 @@ def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: fl
     if once == "":
         raise invalid("once must name a run, such as today's date")
     terms = {"permits": permits, "also": names("also", also), "delayMs": milliseconds(seconds("delay", delay)),
-             "once": once, "atLeastMs": milliseconds(seconds("at_least", at_least))}
+             "once": once, "atLeastMs": milliseconds(seconds("at_least", at_least)),
+             "keepMs": None if keep is None else milliseconds(seconds("keep", keep, minimum=1))}
     terms = {name: value for name, value in terms.items() if value}
     mode = "permit" if permits else "shared" if shared else "exclusive"
     # An old member would ignore these terms, but rejects the two special modes.

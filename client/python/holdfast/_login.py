@@ -24,6 +24,7 @@ class Login:
         self._anonymous_until = 0.0
         self._task: asyncio.Task[HoldfastError | None] | None = None
         self._wrong: tuple[str, float, HoldfastError] | None = None  # a password, until when, and the error
+        self._logged_token = ""  # the last token whose rejection was logged
 
     @property
     def current(self) -> str:
@@ -56,7 +57,11 @@ class Login:
             return False
         if self._options.token:
             self._options.token.reload()
-            return self._options.token.value != sent
+            is_replaced = self._options.token.value != sent
+            if not is_replaced and sent != self._logged_token:
+                self._logged_token = sent
+                self._runtime.warn(f"the cluster rejected the login with the configured token: {error}")
+            return is_replaced
         if sent == self._token:
             self._token, self._anonymous_until = "", 0
         return self._options.password is not None
@@ -68,8 +73,11 @@ class Login:
             return self._wrong[2]
         try:
             self._token = (await self._log_in({"user": self._options.user, "password": sent}))["token"]
+            self._wrong = None
         except HoldfastError as error:
             if code_of(error) == "wrong_password":
+                if not self._wrong:
+                    self._runtime.warn(f"the cluster rejected the login of user {self._options.user!r}: {error}")
                 self._wrong = (sent, now() + _WRONG_PASSWORD_PAUSE, copy.copy(error))
             if code_of(error) not in ("auth_off", "not_enabled"):
                 return copy.copy(error)  # without the traceback, whose frames contain the password

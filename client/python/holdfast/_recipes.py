@@ -104,11 +104,12 @@ def _is_caused_by_outage(error: BaseException | None, depth: int = 0) -> bool:
     return all(_is_caused_by_outage(cause, depth + 1) for cause in causes)
 
 
-def run_claim(core: Core, name: str, run: str, ttl: float, wait: float | None, owner: str | None) -> Hold:
+def run_claim(core: Core, name: str, run: str, ttl: float, wait: float | None, owner: str | None,
+              keep: float | None) -> Hold:
     """The request always queues. Otherwise "lock_held" could also mean that an earlier run still holds the lock."""
     if not isinstance(run, str) or not run:
         raise invalid(f'run must be a non-empty string, such as "2027-01-31", not {run!r}')
-    terms = lock_terms(shared=False, permits=None, also=(), delay=0, once=run, at_least=0)
+    terms = lock_terms(shared=False, permits=None, also=(), delay=0, once=run, at_least=0, keep=keep)
     return Hold(core, name, {**terms, "queue": True}, ttl, wait, owner, None, None)
 
 

@@ -39,6 +39,7 @@ class Watcher:
     is_open = True  # False while a caller waits for the first state
     is_discovery = False  # Discovery needs neither a login nor a fast failover.
     is_settled = False  # The watch has its first state on this stream, and is not inside a split event.
+    was_ended = False  # A member has ended the watch, and has not accepted it since.
     stream: _Stream | None = None
     failures = 0
     logins = 0
@@ -155,9 +156,10 @@ class Streams:
 
     def _open_batch(self) -> None:
         batch, self._batch = list(self._batch), {}
-        for stream in self._streams[::-1]:
+        # A watch that keeps failing must not interrupt the other watches with each retry.
+        for stream in [] if all(watcher.was_ended for watcher in batch) else self._streams[::-1]:
             if len(stream.live) <= min(len(batch), _MAX_WATCHES - len(batch)) and self._can_reopen(stream):
-                batch += self._close([stream])
+                batch = self._close([stream]) + batch  # A member that is short of memory rejects the last watches.
         self._open(batch)
         self._merge_later()
 
@@ -226,6 +228,7 @@ class Streams:
 
         def on_ended(watch_id: str, error: HoldfastError, has_new_login: bool) -> bool:
             if watcher := stream.find(watch_id):
+                watcher.was_ended = True
                 watcher.logins = watcher.logins + 1 if has_new_login and watcher.logins < _MAX_LOGINS else 0
                 self._remove(watcher, None if watcher.logins else error, has_ended=True)
                 if is_transient(error):
@@ -264,6 +267,7 @@ class Streams:
         request = stream.requests[int(event["id"])]
         if name == "watching":
             watcher.is_settled, watcher.logins = "keys" in request, 0  # A watch of keys has no first state.
+            watcher.was_ended = False
         elif name in request:  # The data of a watch has the name of its kind.
             watcher.set_settled(event.get("complete", not event.get("more")))
         try:

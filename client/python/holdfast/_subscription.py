@@ -194,7 +194,9 @@ class View(Subscription, Generic[T]):
                 self._cache.set_denied(False)
 
     def _check_denial(self, error: HoldfastError | None) -> None:
-        if self._cache and error and code_of(error) in AUTH_CODES:
+        """Rejected credentials delete the cache file only at the start, because they may be being rotated."""
+        code = code_of(error) if error else ""
+        if self._cache and (code == "permission_denied" or (code in AUTH_CODES and not self.is_open)):
             self._cache.set_denied(True)
 
     def recover(self, error: HoldfastError) -> bool:

@@ -321,7 +321,7 @@ class Client(BaseClient, Blocking):
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
-             at_least: float = 0, owner: str | None = None,
+             keep: float | None = None, at_least: float = 0, owner: str | None = None,
              on_lost: Callable[[LockLostError], object] | None = None) -> Lock:
         """Acquires a lock. Locks are not reentrant. docs/guides/locks.md describes the modes.
 
@@ -333,10 +333,11 @@ class Client(BaseClient, Blocking):
         also: Further locks that are acquired atomically.
         delay: How long the lock stays unavailable after a loss.
         once: The name of a run, which is granted at most once.
+        keep: How long the cluster remembers the run, from 1 s to the default of 30 days. Needs feature level 12.
         at_least: How long the lock stays taken after the grant, even if it is released.
         on_lost: Called when the work must stop.
         """
-        terms = lock_terms(shared, permits, also, delay, once, at_least)
+        terms = lock_terms(shared, permits, also, delay, once, at_least, keep)
         return _open(Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, None)))
 
     def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
@@ -386,18 +387,19 @@ class Client(BaseClient, Blocking):
         return None
 
     def run_once(self, name: str, run: str, job: Callable[[Lock], object], *, ttl: float = 10,
-                 wait: float | None = None, owner: str | None = None) -> RunOutcome:
+                 wait: float | None = None, owner: str | None = None, keep: float | None = None) -> RunOutcome:
         """Runs `job` under the lock `name`, unless a client has already claimed `run`. A failed job is not repeated.
 
         Returns "ran", "claimed_elsewhere", or "unknown" if a lost response may have claimed the run for this
         client. The job has then not run here, and may never run.
 
         wait: The longest wait for an earlier run that still holds the lock, after which LockBusyError is raised.
+        keep: How long the cluster remembers the run, from 1 s to the default of 30 days. Needs feature level 12.
         """
         require_function("job", job, "the lock")
         _reject_coroutine_function("job", job)
         try:
-            lock = _open(Lock(self, run_claim(self._core, name, run, ttl, wait, owner)))
+            lock = _open(Lock(self, run_claim(self._core, name, run, ttl, wait, owner, keep)))
         except HoldfastError as error:
             if outcome := outcome_of_failed_claim(error):
                 return outcome

@@ -367,9 +367,9 @@ class Client(BaseClient, Asynchronous):
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
-             at_least: float = 0, owner: str | None = None,
+             keep: float | None = None, at_least: float = 0, owner: str | None = None,
              on_lost: Callable[[LockLostError], object] | None = None) -> Opening[Lock]:
-        terms = lock_terms(shared, permits, also, delay, once, at_least)
+        terms = lock_terms(shared, permits, also, delay, once, at_least, keep)
         return Opening(lambda loop: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, loop)))
 
     def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
@@ -409,11 +409,11 @@ class Client(BaseClient, Asynchronous):
                 await leadership._release_quietly()
 
     async def run_once(self, name: str, run: str, job: Callable[[Lock], Awaitable[object]], *, ttl: float = 10,
-                       wait: float | None = None, owner: str | None = None) -> RunOutcome:
+                       wait: float | None = None, owner: str | None = None, keep: float | None = None) -> RunOutcome:
         """A loss of the lock cancels the job, and this call then raises LockLostError."""
         require_function("job", job, "the lock")
         try:
-            lock = await Opening(lambda _: Lock(self, run_claim(self._core, name, run, ttl, wait, owner)))
+            lock = await Opening(lambda _: Lock(self, run_claim(self._core, name, run, ttl, wait, owner, keep)))
         except HoldfastError as error:
             if outcome := outcome_of_failed_claim(error):
                 return outcome

@@ -71,6 +71,7 @@ type request struct {
 	Wait         *milliseconds `json:"wait_ms"`
 	Delay        milliseconds  `json:"delay_ms"`
 	AtLeast      milliseconds  `json:"at_least_ms"`
+	Keep         *milliseconds `json:"keep_ms"`
 	Check        milliseconds  `json:"check_ms"`
 
 	ctx context.Context
@@ -148,6 +149,7 @@ func describe(err error) object {
 		description["kind"] = "cancelled"
 	case errors.As(err, &rejected):
 		description["kind"], description["code"] = "rejected", rejected.Code
+		description["reason"] = rejected.Reason
 	}
 	return description
 }

@@ -263,6 +263,9 @@ func lockOptions(c *call) []holdfast.LockOption {
 	if c.Once != "" {
 		options = append(options, holdfast.Once(c.Once))
 	}
+	if c.Keep != nil {
+		options = append(options, holdfast.Keep(c.Keep.duration()))
+	}
 	if c.Wait != nil {
 		options = append(options, holdfast.WithWait(c.Wait.duration()))
 	}

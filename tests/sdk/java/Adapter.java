@@ -54,7 +54,8 @@ public final class Adapter {
     static Message error(Exception e) {
         Message error = Message.of("message", e.toString());
         if (e instanceof RejectedException rejected) {
-            return error.with("kind", "rejected").with("code", rejected.code());
+            return error.with("kind", "rejected").with("code", rejected.code())
+                    .with("reason", rejected.reason());
         } else if (e instanceof LockHeld) {
             return error.with("kind", "rejected").with("code", "lock_held");
         } else if (e instanceof IllegalArgumentException) {

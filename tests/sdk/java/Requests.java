@@ -104,6 +104,9 @@ final class Requests {
         if (request.has("once")) {
             options = options.once(request.text("once"));
         }
+        if (request.has("keep_ms")) {
+            options = options.keep(request.millis("keep_ms"));
+        }
         if (request.has("at_least_ms")) {
             options = options.atLeast(request.millis("at_least_ms"));
         }

@@ -43,7 +43,8 @@ function errorKind(error) {
 
 function errorJson(error) {
   const kind = errorKind(error);
-  return { kind, code: error.code, message: kind === "other" ? error.stack : error.message };
+  const { code, reason } = error;
+  return { kind, code, reason, message: kind === "other" ? error.stack : error.message };
 }
 
 function entryJson(entry) {
@@ -79,6 +80,7 @@ function lockOptions(request) {
     ttlMs: request.ttl_ms,
     waitMs: request.try ? 0 : request.wait_ms,
     delayMs: request.delay_ms,
+    ...request.keep_ms === undefined ? {} : { keepMs: request.keep_ms },
   };
 }
 

@@ -28,7 +28,8 @@ def error_json(error):
         return {"kind": "cancelled", "message": repr(error)}
     kinds = {holdfast.RejectedError: "rejected", holdfast.UnknownOutcomeError: "unknown", holdfast.LockLostError: "lost"}
     kind = next((name for base, name in kinds.items() if isinstance(error, base)), "other")
-    return {"kind": kind, "code": getattr(error, "code", ""), "message": f"{type(error).__name__}: {error}"}
+    return {"kind": kind, "code": getattr(error, "code", ""), "reason": getattr(error, "reason", ""),
+            "message": f"{type(error).__name__}: {error}"}
 
 
 def arguments(request, **names):
@@ -165,14 +166,14 @@ class Adapter:
             return self.client.campaign(request["name"], request["value"], ttl=request["ttl_ms"] / 1000, **callbacks,
                                         on_resign=lambda: emit(handle=request["id"], event="asked_to_resign"))
         options = arguments(request, ttl="ttl_ms", wait="wait_ms", shared="shared", permits="permits", also="also",
-                            delay="delay_ms", once="once", at_least="at_least_ms")
+                            delay="delay_ms", once="once", keep="keep_ms", at_least="at_least_ms")
         return self.client.lock(request["name"], **options | ({"wait": 0} if request.get("try") else {}), **callbacks)
 
     async def campaign(self, request):
         return await self.lock(request)
 
     async def run_once(self, request):
-        job, options = partial(self.work, request["id"]), arguments(request, ttl="ttl_ms", wait="wait_ms")
+        job, options = partial(self.work, request["id"]), arguments(request, ttl="ttl_ms", wait="wait_ms", keep="keep_ms")
         return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, **options))}
 
     async def finish(self, request):

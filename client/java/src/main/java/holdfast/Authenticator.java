@@ -1,5 +1,6 @@
 package holdfast;
 
+import java.lang.System.Logger.Level;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
@@ -20,6 +21,11 @@ final class Authenticator {
     // Guarded by the monitor.
     private CompletableFuture<Login> login;
     private int generation;
+    /** The last token whose rejection was logged. */
+    private String loggedToken = "";
+
+    /** Whether a password was rejected since the last successful login. Used by one login at a time. */
+    private boolean isPasswordWrong;
 
     Authenticator(Core core, Config config) {
         this.core = core;
@@ -58,7 +64,12 @@ final class Authenticator {
             }
             if (user.isEmpty()) {
                 generation++;
-                return !secret.reload().equals(token);
+                boolean isReplaced = !secret.reload().equals(token);
+                if (!isReplaced && !token.equals(loggedToken)) {
+                    loggedToken = token;
+                    logRejection("with the configured token", failure.toRejection());
+                }
+                return isReplaced;
             }
             if (needsLogin(last -> last.token().equals(token))) {
                 login = null;
@@ -93,13 +104,22 @@ final class Authenticator {
             Json request = Json.object().put("user", user).put("password", password);
             Json response = new Call(core, Call.Kind.LOGIN, "auth/logIn", request).run(core.deadline());
             String token = Secret.of(true, response.text("token"), null).value(); // must fit in a header
+            isPasswordWrong = false;
             return new Login(password, token, null, Deadline.never());
         } catch (RejectedException e) {
             if (e.is("auth_off", "not_enabled")) {
                 return new Login(password, "", null, Deadline.in(AUTH_OFF_MILLIS));
             }
+            if (e.is("wrong_password") && !isPasswordWrong) {
+                isPasswordWrong = true;
+                logRejection("of user \"" + user + "\"", e);
+            }
             long pause = e.is("wrong_password") ? WRONG_PASSWORD_MILLIS : 0;
             return new Login(password, "", Failure.of(e), Deadline.in(pause));
         }
+    }
+
+    private void logRejection(String what, RejectedException error) {
+        core.lanes().log(Level.WARNING, "the cluster rejected the login " + what + ": " + error.getMessage());
     }
 }

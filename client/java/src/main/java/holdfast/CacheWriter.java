@@ -53,9 +53,13 @@ final class CacheWriter {
         });
     }
 
-    /** Deletes the file after a denial, because a restart during an outage would restore the access. */
-    void readFailed(RejectedException error) {
-        if (!isDenied && (error.is("permission_denied") || Failure.of(error).isAboutCredentials())) {
+    /**
+     * Deletes the file after a denial, because a restart during an outage would restore the access. Rejected
+     * credentials delete the file only at the start, because they may be being rotated.
+     */
+    void readFailed(RejectedException error, boolean isStart) {
+        boolean isDenial = error.is("permission_denied") || isStart && Failure.of(error).isAboutCredentials();
+        if (isDenial && !isDenied) {
             monitor.run(() -> {
                 isDenied = true;
                 hasChanges = true;

@@ -59,7 +59,8 @@ final class Failure extends Exception {
 
     /** Converts the failure of a step that precedes an attempt, such as a login. */
     static Failure of(RejectedException error) {
-        return of(Json.object().put("code", error.code()).put("message", error.detail()), 0);
+        return of(Json.object().put("code", error.code()).put("message", error.detail())
+                .put("reason", error.reason()), 0);
     }
 
     Failure withStatus(int httpStatus) {
@@ -137,6 +138,6 @@ final class Failure extends Exception {
     }
 
     RejectedException toRejection() {
-        return new RejectedException(code, getMessage());
+        return new RejectedException(code, getMessage(), isUnsent() ? "" : reason);
     }
 }

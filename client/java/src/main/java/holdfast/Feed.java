@@ -33,6 +33,7 @@ final class Feed {
     private boolean startsWithState;
     private boolean isSettled;
     private boolean isEstablished;
+    private boolean wasEnded;
     private boolean isClosed;
     private int logins;
 
@@ -78,6 +79,15 @@ final class Feed {
         return isSettled;
     }
 
+    /** Returns whether a member has ended the watch, and has not accepted it since. */
+    boolean wasEnded() {
+        return wasEnded;
+    }
+
+    void markEnded() {
+        wasEnded = true;
+    }
+
     boolean isClosed() {
         return isClosed;
     }
@@ -98,6 +108,7 @@ final class Feed {
             isSettled = kind.equals("service") ? data.flag("complete") : !data.flag("more");
         } else if (event.equals("watching")) {
             isEstablished = true;
+            wasEnded = false;
             isSettled = !startsWithState;
         } else if (event.equals("started") || event.equals("leaderFound")) {
             hasLeader = true;

@@ -154,7 +154,7 @@ final class Follower<T> {
     }
 
     private void readFailed(RejectedException error) {
-        cache.ifPresent(writer -> writer.readFailed(error));
+        cache.ifPresent(writer -> writer.readFailed(error, !subscription.isReady()));
     }
 
     private void watchAfter(Keys.Read read) {

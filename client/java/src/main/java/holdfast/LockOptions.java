@@ -67,6 +67,14 @@ public final class LockOptions {
         return with("once", Arguments.name("the name of the run", run));
     }
 
+    /**
+     * Sets how long the cluster remembers the run of {@link #once} or {@code runOnce}, from 1 s to the
+     * default of 30 days. After that time, the run can be granted again. It needs feature level 12.
+     */
+    public LockOptions keep(Duration retention) {
+        return with("keepMs", Arguments.millis("the retention of the run", retention, 1000));
+    }
+
     /** Keeps the lock unavailable for this long after the grant, even if it is released earlier. */
     public LockOptions atLeast(Duration hold) {
         return with("atLeastMs", Arguments.millis("the minimum hold time", hold, 0));

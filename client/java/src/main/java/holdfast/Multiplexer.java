@@ -154,10 +154,12 @@ final class Multiplexer {
         }
         List<Feed> feeds = new ArrayList<>(batch);
         batch.clear();
-        for (int i = streams.size() - 1; i >= 0; i--) {
+        // A watch that keeps failing must not interrupt the other watches with each retry.
+        boolean absorbs = !feeds.stream().allMatch(Feed::wasEnded);
+        for (int i = streams.size() - 1; absorbs && i >= 0; i--) {
             WatchStream stream = streams.get(i);
             if (stream.size() <= Math.min(feeds.size(), MAX_WATCHES - feeds.size()) && stream.canReopen()) {
-                feeds.addAll(dissolve(stream));
+                feeds.addAll(0, dissolve(stream)); // A member short of memory rejects the last watches.
             }
         }
         open(feeds);

@@ -281,6 +281,9 @@ public final class Registration implements AutoCloseable {
                     Core.LOG.log(code.equals(loggedCode) ? Level.DEBUG : Level.WARNING,
                             "cannot update " + this + ": " + e.getMessage());
                     loggedCode = code;
+                    if (code.equals("disk_full")) {
+                        needsRepair = true;
+                    }
                     if (code.equals("invalid_argument")) { // An invalid note would block every registration.
                         reports.discard(report);
                     }

@@ -8,11 +8,17 @@ public final class RejectedException extends HoldfastException {
 
     private final String code;
     private final String detail;
+    private final String reason;
 
     RejectedException(String code, String detail) {
+        this(code, detail, "");
+    }
+
+    RejectedException(String code, String detail, String reason) {
         super(code + ": " + detail);
         this.code = code;
         this.detail = detail;
+        this.reason = reason;
     }
 
     RejectedException(String code, String detail, Throwable cause) {
@@ -23,6 +29,14 @@ public final class RejectedException extends HoldfastException {
     /** Returns a code from docs/reference/errors.md, such as {@code revision_mismatch}. */
     public String code() {
         return code;
+    }
+
+    /**
+     * Returns a more specific cause than the code, such as {@code quota_exceeded} with {@code disk_full}. The
+     * result is empty if the member reported none.
+     */
+    public String reason() {
+        return reason;
     }
 
     String detail() {

@@ -50,7 +50,7 @@ public final class Resolver implements AutoCloseable {
 
     Resolver open(Deadline deadline) throws InterruptedException {
         subscription.restartWith("the instances of " + service, this::restart,
-                error -> cache.ifPresent(writer -> writer.readFailed(error)));
+                error -> cache.ifPresent(writer -> writer.readFailed(error, !subscription.isReady())));
         try {
             if (cache.isPresent()) {
                 startWithCache(cache.get().file(), deadline);

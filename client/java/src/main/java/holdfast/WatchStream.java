@@ -27,6 +27,8 @@ final class WatchStream {
     private final List<Json> watches = new ArrayList<>();
     private final Map<String, Feed> byId = new HashMap<>();
     private final Map<Feed, String> ids = new LinkedHashMap<>();
+    /** The number of watches that the member has ended. */
+    private int ended;
 
     // Owned by the reader.
     private Deadline nextConfirmation = Deadline.in(0);
@@ -56,8 +58,9 @@ final class WatchStream {
         return ids.size();
     }
 
+    /** Returns whether the member still serves a watch that has left the stream. */
     boolean hasRemovedFeeds() {
-        return size() < watches.size();
+        return size() + ended < watches.size();
     }
 
     /** Returns whether reopening would neither discard partial data nor add load during an outage. */
@@ -109,10 +112,17 @@ final class WatchStream {
         } else if (!monitor.get(() -> recipients(id)).isEmpty()) {
             Failure failure = Failure.of(data.get("error"), 0);
             events.report(failure);
-            fail(() -> recipients(id), failure);
+            fail(() -> markEnded(id), failure);
         }
         Tasks.checkInterruption(); // The end of a stream without feeds is no failure of the member.
         return false;
+    }
+
+    private List<Feed> markEnded(String id) {
+        List<Feed> feeds = recipients(id);
+        feeds.forEach(Feed::markEnded);
+        ended += feeds.size();
+        return feeds;
     }
 
     private List<Feed> recipients(String id) {
