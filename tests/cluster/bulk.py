@@ -35,9 +35,10 @@ def receive(link):
         link.close()
 
 
-def request_bytes(method, body):
+def request_bytes(method, body, authorization=None):
     text = json.dumps(body)
-    return f"POST /v1/{method} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
+    header = f"Authorization: {authorization}\r\n" if authorization else ""
+    return f"POST /v1/{method} HTTP/1.1\r\nHost: localhost\r\n{header}Content-Length: {len(text)}\r\n\r\n{text}".encode()
 
 
 def connect(endpoint):
@@ -45,25 +46,31 @@ def connect(endpoint):
     return socket.create_connection((host, int(port)), timeout=120)
 
 
-def post_all(endpoint, method, bodies, status=200):
-    """Pipelines the requests over many connections. Every response must have the given status."""
+def pipeline(endpoint, requests):
+    """Spreads the requests over many connections. Returns the bytes of all responses."""
     def send_share(share):
         with connect(endpoint) as link:
             responses = b""
             for start in range(0, len(share), 50):
                 batch = share[start:start + 50]
-                link.sendall(b"".join(request_bytes(method, body) for body in batch))
+                link.sendall(b"".join(batch))
                 received = b""
                 while received.count(b"HTTP/1.1 ") < len(batch) or not received.endswith(b"}\n"):
                     more = link.recv(1 << 16)
-                    assert more, f"{method}: the connection was closed"
+                    assert more, "the connection was closed"
                     received += more
                 responses += received
-        assert responses.count(b"HTTP/1.1 %d" % status) == len(share), responses[-500:]
+        return responses
 
-    bodies = list(bodies)
     with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
-        list(pool.map(send_share, [bodies[first::CONNECTIONS] for first in range(min(CONNECTIONS, len(bodies)))]))
+        return b"".join(pool.map(send_share, [requests[first::CONNECTIONS] for first in range(min(CONNECTIONS, len(requests)))]))
+
+
+def post_all(endpoint, method, bodies, status=200):
+    """Every response must have the given status."""
+    requests = [request_bytes(method, body) for body in bodies]
+    responses = pipeline(endpoint, requests)
+    assert responses.count(b"HTTP/1.1 %d" % status) == len(requests), responses[-500:]
 
 
 def grant_leases(endpoint, ids):
