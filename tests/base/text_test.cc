@@ -1,5 +1,6 @@
 #include "base/text.h"
 
+#include <cstdint>
 #include <string>
 
 #include "tests/catch.h"
@@ -61,6 +62,18 @@ TEST_CASE("base64 is read as it is written, and in its other forms") {
   CHECK(read == "\xff\xef");
   CHECK_FALSE(read_base64("ab!=", read));
   CHECK_FALSE(read_base64("a", read));
+}
+
+TEST_CASE("a size is rounded down, and has a decimal only below 10 units") {
+  CHECK(size_text(0) == "0 B");
+  CHECK(size_text(1023) == "1023 B");
+  CHECK(size_text(1024) == "1 KiB");
+  CHECK(size_text(1536) == "1.5 KiB");
+  CHECK(size_text(10'239) == "9.9 KiB");
+  CHECK(size_text(11'000) == "10 KiB");
+  CHECK(size_text((1U << 20U) - 1) == "1023 KiB");
+  CHECK(size_text(1U << 20U) == "1 MiB");
+  CHECK(size_text(UINT64_MAX) == "17592186044415 MiB");
 }
 
 }  // namespace holdfast

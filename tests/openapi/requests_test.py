@@ -88,6 +88,29 @@ class Responses(DescribedApi):
         self.ok("auth/check", user="ann", right=right)
         self.ok("auth/listTokens", user="ann")
 
+    def test_clients_and_quotas(self):
+        self.ok("cluster/setQuota", name="small", scopes=[{"begin": "small/", "end": "small0"}], bytes=1000)
+        self.ok("cluster/setQuota", name="soft", scopes=[{"kind": "locks", "begin": "soft/", "end": "soft0"}], bytes=1, warn=True)
+        self.ok("config/put", put={"key": "small/a"})
+        error = self.error("config/put", put={"key": "small/b", "value": "v" * 1000})
+        self.assertEqual((error["code"], error["reason"]), ("disk_full", "quota_exceeded"))
+        first = self.ok("cluster/quotas", page={"limit": 1})
+        self.assertEqual([quota["name"] for quota in first["quotas"] + self.ok("cluster/quotas", **first["next"])["quotas"]],
+                         ["small", "soft"])
+        self.assertGreater(first["quotas"][0]["usedBytes"], 0)
+        self.ok("cluster/removeQuota", name="small")
+        self.assertEqual(self.error("cluster/removeQuota", name="small")["code"], "key_not_found")
+        self.assertIn("127.0.0.1", [row["address"] for row in self.ok("cluster/clients")["accounts"]])
+
+    def test_runs_and_bulk_revocation(self):
+        holder, empty = self.lease(), self.lease()
+        self.ok("locks/acquire", acquire={"lock": "jobs/a", "lease": holder, "once": "monday", "keepMs": 60000})
+        run, = self.ok("locks/runs", prefix="jobs/", page={})["runs"]
+        self.assertEqual((run["lock"], run["once"], run["ageMs"] + run["remainingMs"]), ("jobs/a", "monday", 60000))
+        self.assertEqual(self.ok("locks/forgetRuns", prefix="jobs/")["forgotten"], 1)
+        self.assertEqual(self.ok("leases/revokeMany", leases=[holder, empty])["revoked"], 1)
+        self.assertEqual(self.ok("leases/keepAlive", leases=[holder, empty])["ended"], [empty])
+
     def test_an_expired_session_has_a_reason_and_another_lease_has_none(self):
         session, ended = self.lease(), self.lease()
         self.ok("leases/revoke", lease=ended)

@@ -110,7 +110,7 @@ TEST_CASE_METHOD(Gates, "the leader rejects a write with a revoked token that a 
   CHECK(leader().node.machine().config().find("a/k") == nullptr);
   follower().is_cut_off = false;
   pass(seconds(4));
-  CHECK(begin(follower(), stream, kGet)->verdict() == "ok");
+  CHECK(begin(follower(), stream, kGet)->verdict() == "invalid_token");
 }
 
 TEST_CASE_METHOD(Gates, "renewals outlast a token that was used before the member applied its login") {
@@ -177,7 +177,7 @@ TEST_CASE_METHOD(Gates,
     return std::string(ended ? name_of(ended->code) : "open") + " " + wait->verdict() + " " +
            begin(follower(), connection, renewal)->verdict();
   };
-  REQUIRE(ask(follower(), token, LogOut{}) == "ok");
+  REQUIRE(ask(follower(), "", ChangePassword{"ana", "pw", "new"}) == "ok");
   CHECK(begin(follower(), connection, kGet)->verdict() == "invalid_token");
   change({{kAddRole, "other"}});
   CHECK(states() == "open waits ok");

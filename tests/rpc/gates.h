@@ -110,6 +110,13 @@ class Gates : private OtherMembers {
                                                bool lasts = false) {
     return at.context.gate.with_token(at.context.protocols.admit({"client:1"}), token, lasts);
   }
+  /// A new connection that has a record in the accounts, as the server's connections have.
+  static std::shared_ptr<const Caller> connect(GatedMember& at, const std::string& address,
+                                               const std::string& token = "") {
+    return at.context.gate.with_token(
+        at.context.protocols.admit({.address = address, .link = std::make_shared<ConnectionRecord>()}),
+        token);
+  }
   /// `caller`: null: the member itself. Runs for a tenth of a second.
   std::unique_ptr<Asking> begin(GatedMember& at, std::shared_ptr<const Caller> caller, Request request) {
     auto asking = std::make_unique<Asking>(at.context);
@@ -133,6 +140,9 @@ class Gates : private OtherMembers {
   }
   std::string log_in(const std::string& user = "ana", bool reuse = false) {
     return answer_to<IssuedToken>(leader(), "", LogIn{user, "pw", reuse}).text;
+  }
+  IssuedToken issue_to_ana(milliseconds ttl) {
+    return answer_to<IssuedToken>(leader(), log_in("root"), IssueToken{"ana", ttl});
   }
   void change(const std::vector<auth::Change>& changes) {
     for (const auth::Change& one : changes)
@@ -211,7 +221,13 @@ class Gates : private OtherMembers {
       return passed;
     }
     CallOptions there = options;
-    if (options.caller) there.caller = std::make_shared<const Caller>(*options.caller);
+    there.protocol = Protocol::kPeer;
+    if (options.caller) {
+      Caller forwarded = *options.caller;
+      forwarded.link = nullptr;  // the records belong to the forwarding member
+      forwarded.charged = {};
+      there.caller = std::make_shared<const Caller>(std::move(forwarded));
+    }
     auto respond = [&member, &lifetime = passed->lifetime, there,
                     done = std::move(done)](Result<Answer> answer) mutable {
       ForwardResult result{ForwardResult::Fate::kAnswered, std::move(answer), there.token_user()};

@@ -61,6 +61,15 @@ node::ChangesPage changes() {
           Revision(11)};
 }
 
+ClientReport client_report() {
+  const ClientUse use{"ana", "10.0.0.7", 1, "watches", 2, 3, 4, 5, 6, 7, 8, 9, 10, 11};
+  return {{use},
+          {use, {"", "10.0.0.8"}},
+          {{Right::Kind::kLocks, "a/b/", "ana", "10.0.0.7", 12}},
+          {{"0123456789abcdef", "ana", "10.0.0.7", WallTime(13), WallTime(14), true, true}},
+          {"n3"}};
+}
+
 std::vector<Answer> answers() {
   MemberList members{ClusterId(7), "n1", true, Index(40), {}, {}};
   members.members.push_back({{MemberId(1), "n1", "h:2380"}, MemberRole::kLeaving, "h:2379", Index(39)});
@@ -93,7 +102,7 @@ std::vector<Answer> answers() {
                 {4, 0},
                 {{ClaimStatus::kHeld, Token(3)}, {}},
                 Revision(7)},
-      LeaseDetails{LeaseId(1), milliseconds(9), milliseconds(8), {"key a"}, true},
+      LeaseDetails{LeaseId(1), milliseconds(9), milliseconds(8), {"key a"}, true, {}, "ana", true, true},
       LeaseList{{{LeaseId(1), milliseconds(9), milliseconds(8), {}}}, Revision(7)},
       LeaseIds{{LeaseId(2), LeaseId(1)}},
       node::Grant{Token(5), Revision(6)},
@@ -133,7 +142,10 @@ std::vector<Answer> answers() {
           "4.5",
           "next"},
       LossList{{{"web", 2, 1, "web-1", WallTime(7)}}, "next"},
-      Usage{{3, 900, {{"app/", true, 2, 600}}}, {1, 2}, {3, 4}, {5, 6}}};
+      Usage{{3, 900, {{"app/", true, 2, 600}}}, {1, 2}, {3, 4}, {5, 6}, {7, 8}},
+      RunList{{{"l", "monday", "me", milliseconds(1), milliseconds(2)}}, "next"},
+      QuotaList{{{"shop", {{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 4096, true, 100}}, "next"},
+      client_report()};
 }
 
 /// Of the methods that may be asked of another member, whichever was called.
@@ -167,6 +179,7 @@ TEST_CASE("every request that is passed on is the same on the other side") {
   options.stamp = {LeaseId(4), 5, 3};
   options.caller = std::make_shared<const Caller>(
       Caller{"h:1", "ana", {"dns:a", "uri:b"}, 6, "hash", {}, true, UserId(8)});
+  options.caller->proven_at = 9;
   options.term = Term(7);
   auto left = indices(static_cast<const Request*>(nullptr),
                       []<typename Asked>(Asked*) { return Request(std::in_place_type<Asked>).index(); });

@@ -1,6 +1,8 @@
 #include "rpc/overload.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include "tests/catch.h"
 
@@ -35,6 +37,50 @@ TEST_CASE("waiting requests are rejected before idle connections are closed") {
   CHECK(member.overload.allows_idle_connections());
   member.connections = 9'501;
   CHECK_FALSE(member.overload.allows_idle_connections());
+}
+
+TEST_CASE("small accounts get higher thresholds while one account has over a quarter of the limit") {
+  LoadedMember member;
+  Overload& overload = member.overload;
+  member.connections = 9'600;
+  overload.set_largest_account(2'500);
+  CHECK_FALSE(overload.admit_waiting_request(1).has_value());
+  CHECK_FALSE(overload.allows_idle_connections(1));
+
+  overload.set_largest_account(2'501);
+  CHECK(overload.admit_waiting_request(499).has_value());
+  CHECK_FALSE(overload.admit_waiting_request(500).has_value());
+  CHECK_FALSE(overload.admit_waiting_request().has_value());
+  member.connections = 9'601;
+  CHECK_FALSE(overload.admit_waiting_request(1).has_value());
+  member.connections = 9'800;
+  CHECK(overload.allows_idle_connections(499));
+  CHECK_FALSE(overload.allows_idle_connections(500));
+  member.connections = 9'801;
+  CHECK_FALSE(overload.allows_idle_connections(1));
+}
+
+TEST_CASE("a connection in the reserve is kept only if its account is known to be small") {
+  LoadedMember member;
+  member.connections = 9'700;
+  member.overload.set_largest_account(9'000);
+  ConnectionRecord connection;
+  CHECK_FALSE(member.overload.may_keep(nullptr));
+  CHECK_FALSE(member.overload.may_keep(&connection));
+  const auto client = std::make_shared<ClientRecord>();
+  client->account = std::make_shared<Account>();
+  connection.assign(client);
+  CHECK(member.overload.may_keep(&connection));
+  client->account->held.connections = 500;
+  CHECK_FALSE(member.overload.may_keep(&connection));
+}
+
+TEST_CASE("the connections above 85% of the limit are in excess") {
+  LoadedMember member;
+  for (const auto& [connections, excess] : {std::pair(0U, 0U), {8'500, 0}, {8'501, 1}, {10'000, 1'500}}) {
+    member.connections = connections;
+    CHECK(member.overload.excess_connections() == excess);
+  }
 }
 
 TEST_CASE("a member with many connections opens new watches as fast as its lag allows") {

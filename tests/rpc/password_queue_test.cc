@@ -88,6 +88,14 @@ TEST_CASE_METHOD(Passwords, "passwords are hashed one at a time, and hosts take 
   CHECK(answered == std::vector<std::string>{"a1", "b1", "c1", "a2", "b2", "a3"});
 }
 
+TEST_CASE_METHOD(Passwords, "users take turns, also if one user logs in from many hosts") {
+  for (const char* host : {"h1", "h2", "h3", "h4"}) submit({host, "fleet"}, "pw");
+  for (const char* host : {"h5", "h6"}) submit({host, "bob"}, "pw");
+  submit({"h7", "eve"}, "pw");
+  pass(7 * kStep);
+  CHECK(answered == std::vector<std::string>{"fleet", "bob", "eve", "fleet", "bob", "fleet", "fleet"});
+}
+
 TEST_CASE_METHOD(Passwords, "each new wrong password delays the next attempt, by two seconds at most") {
   std::vector<std::int64_t> waits;
   waits.reserve(10);
@@ -236,7 +244,7 @@ TEST_CASE_METHOD(Passwords, "an attempt that times out in the queue is rejected 
   CHECK(secrets.verified == 7);
 }
 
-TEST_CASE_METHOD(Passwords, "the queue is bounded for a source, for a host and in total") {
+TEST_CASE_METHOD(Passwords, "the queue is bounded for a source, for a host, for a user and in total") {
   reach_longest_delay();
   const auto fill = [this](const auto& source_of) {
     int count = 0;
@@ -247,7 +255,8 @@ TEST_CASE_METHOD(Passwords, "the queue is bounded for a source, for a host and i
   CHECK(fill([this](const std::string&) { return ana; }) == 2048);
   CHECK(submit(ana, "guess 1").result == "overloaded");  // although the verdict is cached
   CHECK(fill([](const std::string& user) { return Source{"h1", user}; }) == 4096 - 2048);
-  CHECK(fill([](const std::string& host) { return Source{host, "ana"}; }) == 8192 - 4096);
+  CHECK(fill([](const std::string& host) { return Source{host, "ana"}; }) == 4096 - 2048);
+  CHECK(fill([](const std::string& name) { return Source{"host " + name, "user " + name}; }) == 8192 - 6144);
   pass(seconds(6));
   CHECK(log_in(ana, "pw").result == "correct");
 }

@@ -12,6 +12,13 @@ TEST_CASE("a request needs the level of the newest field that it sets") {
   CHECK(rpc::required_level(acquire) == state::level::kLockModes);
   acquire.acquire.terms.at_least = milliseconds(1);
   CHECK(rpc::required_level(acquire) == state::level::kLockNesting);
+  acquire.acquire.terms.keep = milliseconds(1000);
+  CHECK(rpc::required_level(acquire) == state::level::kCleanup);
+
+  state::RevokeToken revoke;
+  CHECK(rpc::required_level(revoke) == state::level::kTokenRotation);
+  revoke.may_have_ended = true;
+  CHECK(rpc::required_level(revoke) == state::level::kRevocations);
 
   state::ReleaseLock release;
   CHECK(rpc::required_level(release) == state::level::kFirst);

@@ -60,9 +60,15 @@ Transact transact() {
 
 std::vector<Request> sample_requests() {
   lock::Acquire acquire{
-      "l",  LeaseId(3), lock::Mode::kExclusive,
-      "me", true,       milliseconds(700),
-      4,    {"m"},      {0, milliseconds(9), "run", "", {LeaseId(2)}, {LeaseId(5)}, milliseconds(8)}};
+      "l",
+      LeaseId(3),
+      lock::Mode::kExclusive,
+      "me",
+      true,
+      milliseconds(700),
+      4,
+      {"m"},
+      {0, milliseconds(9), "run", "", {LeaseId(2)}, {LeaseId(5)}, milliseconds(8), milliseconds(60'000)}};
   registry::Instance registered = sample_instance();
   registered.mod_revision = {};
   const Right right{Right::Kind::kLocks, Right::kAll, "a", "b"};
@@ -86,6 +92,7 @@ std::vector<Request> sample_requests() {
       ListLeaseIds{},
       ListLocalLeaseIds{},
       ListAttachedKeys{LeaseId(13)},
+      state::RevokeLeases{{LeaseId(11), LeaseId(12)}},
       AcquireLock{acquire},
       state::CancelAcquire{"l", LeaseId(3), 4},
       state::ReleaseLock{"l", Token(13), "next"},
@@ -98,6 +105,8 @@ std::vector<Request> sample_requests() {
       DowngradeLock{{"l", LeaseId(3), Token(13)}},
       WatchClaims{7},
       ListHeldKeys{"a/", true, Page{"cursor", 7}},
+      ListRuns{"a/", Page{"cursor", 7}},
+      state::ForgetRuns{"a/", milliseconds(5000)},
       state::RegisterInstance{"web", registered, Revision(7)},
       state::DeregisterInstance{"web", "web-1", LeaseId(9)},
       state::SetMaintenance{"web", "web-1", true},
@@ -130,13 +139,17 @@ std::vector<Request> sample_requests() {
       TransferLeadership{"n2"},
       AwaitEndpoints{{{"h1:2379", "h2:2379"}}},
       ShowStatus{},
+      ShowClients{"ana", 7},
+      state::SetQuota{"shop", {{{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 4096, true}},
+      state::RemoveQuota{"shop"},
+      ListQuotas{Page{"cursor", 7}, true},
       LogIn{"ana", "password", true},
       LogOut{},
       IssueToken{"ana", milliseconds(5000)},
       ChangeAuth{{auth::Change::Action::kGrantRights, "shop", {"item"}, {right}}, "password"},
       ShowAuth{ShowAuth::Subject::kRole, "shop"},
       ListTokens{"ana"},
-      state::RevokeToken{"ana", "0123456789abcdef"},
+      state::RevokeToken{"ana", "0123456789abcdef", true},
       ChangePassword{"ana", "password", "new password"},
       CheckRight{"ana", right},
       OwnStatus{},

@@ -1,4 +1,5 @@
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -44,10 +45,35 @@ TEST_CASE("the line of a slow write says where its time went") {
   CHECK_FALSE(slow.is_slow(milliseconds(99)));
   slow.write(slow_write());
   const std::map<std::string, std::string> expected{
-      {"method", "put"},       {"name", "app/a"},    {"outcome", "ok"},
-      {"total_ms", "150"},     {"waited_ms", "10"},  {"durable_ms", "20"},
-      {"committed_ms", "130"}, {"applied_ms", "10"}, {"held_back", "0"}};
+      {"method", "put"},   {"name", "app/a"},    {"outcome", "ok"},       {"total_ms", "150"},
+      {"waited_ms", "10"}, {"durable_ms", "20"}, {"committed_ms", "130"}, {"applied_ms", "10"},
+      {"held_back", "0"},  {"user", "-"},        {"client", "-"}};
   CHECK(log.lines.at(0) == expected);
+}
+
+TEST_CASE("a read is logged if the time to send its response makes it slow") {
+  Lines log;
+  rpc::SlowCalls slow;
+  slow.log_to(log, milliseconds(100));
+  const auto proxied =
+      std::make_shared<const rpc::Caller>(rpc::Caller{.address = "proxy:1", .client = "10.0.0.7:0"});
+  const auto is_logged = [&](int read_ms, int sent_ms) {
+    log.lines.clear();
+    slow.response_sent({"get_range", "app/", proxied, at(1000), at(1000 + read_ms)},
+                       at(1000 + read_ms + sent_ms));
+    return !log.lines.empty();
+  };
+  CHECK_FALSE(is_logged(50, 49));
+  CHECK(is_logged(50, 50));
+  CHECK_FALSE(is_logged(100, 99));  // the read has its own line
+  REQUIRE(is_logged(100, 1800));
+  const std::map<std::string, std::string> expected{
+      {"method", "get_range"}, {"name", "app/"},   {"outcome", "ok"},
+      {"total_ms", "1900"},    {"read_ms", "100"}, {"sent_ms", "1800"},
+      {"held_back", "0"},      {"user", "-"},      {"client", "10.0.0.7:0"}};
+  CHECK(log.lines.at(0) == expected);
+  slow.response_sent({}, at(9000));
+  CHECK(log.lines.size() == 1);
 }
 
 TEST_CASE("no call is slow if the option is zero") {

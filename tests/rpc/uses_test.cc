@@ -57,6 +57,7 @@ list_leases: login;
 list_lease_ids: login;
 list_local_lease_ids: login;
 list_attached_keys: read leases 13;
+revoke_leases: login; write leases 11; write leases 12;
 acquire_lock: write locks l; write locks m; write leases 3;
 cancel_acquire: write locks l;
 release_lock: write locks l;
@@ -69,6 +70,8 @@ unlock: administer locks l;
 downgrade_lock: write locks l;
 watch_claims: login;
 list_held_keys: login;
+list_runs: read locks a/..a0;
+forget_runs: administer locks a/..a0;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;
@@ -94,6 +97,10 @@ resize_cluster: administer cluster;
 transfer_leadership: administer cluster;
 await_endpoints:
 show_status: read cluster;
+show_clients: login;
+set_quota: administer cluster;
+remove_quota: administer cluster;
+list_quotas: login;
 log_in:
 log_out: login;
 issue_token: administer cluster;
@@ -122,8 +129,10 @@ TEST_CASE("a method that any user may call has a filter, unless its response nam
     if (needs_only_login && Methods::kFilters.at(request.index()) == Filter::kNone)
       unfiltered += std::string(Methods::kNames.at(request.index())) + " ";
   }
-  // A watch of claims filters each of its batches.
-  CHECK(unfiltered == "find_revision grant_lease watch_claims create_session log_out ");
+  // A watch of claims filters each of its batches. The handlers of show_clients and list_quotas select the
+  // rows themselves, which client_report_test.cc and quota_test.cc check.
+  CHECK(unfiltered ==
+        "find_revision grant_lease watch_claims create_session show_clients list_quotas log_out ");
 }
 
 TEST_CASE("a query of keys needs permission for its whole range, and a list of the catalog needs a login") {

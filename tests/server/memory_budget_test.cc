@@ -70,6 +70,7 @@ TEST_CASE("the option max-memory overrides the limits of the system, and 0 disab
   CHECK(options.bounds.memory == MemoryLimit{});
   CHECK(options.bounds.checkpoint_backlog_bytes == SIZE_MAX);
   CHECK(page_cache_bytes(none) == 0);
+  CHECK(watch_budget_bytes(none) == 0);
 }
 
 TEST_CASE("the default connection limit follows the memory limit") {

@@ -1,6 +1,7 @@
 #include <optional>
 #include <string>
 
+#include "auth/token_id.h"
 #include "rpc/auth/audit_line.h"
 #include "rpc/call_sequence.h"
 #include "tests/catch.h"
@@ -39,6 +40,7 @@ TEST_CASE_METHOD(Audited, "an audit line has the request's resource and revision
   const auto line = line_of(config::Put{"shop/k", Blob("the value"), kOwnersLease, {}}, "writer");
   const nlohmann::json expected = {{"time", "2023-11-14T22:13:20.000Z"},
                                    {"user", "writer"},
+                                   {"credential", auth::token_id("writer")},
                                    {"address", "client:1"},
                                    {"protocol", "capnp"},
                                    {"category", "write"},
@@ -99,6 +101,18 @@ TEST_CASE_METHOD(Audited, "the audit line of a transaction lists its resources u
   CHECK(large.dump().size() < 40 * limits::kKiB);
 }
 
+TEST_CASE_METHOD(Audited, "the audit log records quotas and cleanups with their parameters") {
+  const auto quota = line_of(state::SetQuota{"shop", {{*parse_right("write", "keys:shop/")}, 4096, true}});
+  CHECK(quota.at("scopes") == nlohmann::json::array({"keys:shop/"}));
+  CHECK(quota.at("bytes") == 4096);
+  CHECK(quota.at("warn") == true);
+  const auto revoked = line_of(state::RevokeLeases{{kOwnersLease}, true});
+  CHECK(revoked.at("category") == "admin");
+  CHECK(revoked.at("leases") == nlohmann::json::array({"000000000000004d"}));
+  CHECK(revoked.at("deleted") == 0);
+  CHECK(line_of(state::ForgetRuns{"shop/", milliseconds(5000)}).at("older_than_ms") == 5000);
+}
+
 TEST_CASE_METHOD(Audited, "the audit log names a user that removes itself") {
   const auto line =
       line_of(rpc::ChangeAuth{{auth::Change::Action::kRemoveUser, kAdministrator}}, kAdministrator);
@@ -109,6 +123,7 @@ TEST_CASE_METHOD(Audited, "the audit log names a user that removes itself") {
 
 TEST_CASE_METHOD(Audited, "the audit log omits input that may be a misplaced secret") {
   CHECK(line_of(rpc::LogIn{"reader", "wrong"}, "").at("user") == "reader");
+  CHECK_FALSE(audit.lines.front().contains("credential"));
   for (const rpc::Request& request :
        {rpc::Request(rpc::LogIn{"hunter2", "x"}), rpc::Request(rpc::ChangePassword{"hunter2", "x", "y"}),
         rpc::Request(state::RevokeToken{"reader", "hunter2"})}) {

@@ -51,7 +51,7 @@ TEST_CASE("of answers that are not read only some are made") {
   REQUIRE(http.cluster.run_until([&] { return begun() == 64; }));
   http.cluster.run_for(milliseconds(50));
   CHECK(begun() == 64);
-  client.widen(64 << 20);
+  client.widen(1 << 30);  // this client sends no further window update, so all responses must fit
   REQUIRE(http.cluster.run_until([&] { return begun() == kAsked; }));
   const auto first = client.answers.begin()->first;
   CHECK(client.answer(first).json().at("openapi").is_string());
