@@ -66,6 +66,14 @@ groups:
           summary: "{{ $labels.instance }} is unhealthy: {{ $labels.name }}"
           description: "Run holdfast status for the reason. docs/operating/monitoring.md explains each condition."
 
+      - alert: HoldfastLimitNear
+        expr: holdfast_limit_warning{job="holdfast"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is close to a limit: {{ $labels.name }}"
+          description: "Run holdfast status for the reason, and holdfast top to find the client. docs/operating/sharing.md explains what to do."
+
       # Each member that has just started explains one leader change, so a rolling restart does not count.
       - alert: HoldfastLeaderChangesOften
         expr: |

@@ -27,6 +27,7 @@ BACKUP_PRESENT = "holdfast_backup_present"
 AUDIT_DROPS = "holdfast_audit_dropped_lines_total"
 STARTED = "process_start_time_seconds"
 BEHIND = 'holdfast_condition{name="behind"}'
+WATCHES_NEAR = 'holdfast_limit_warning{name="many_watches"}'
 DAMAGED = 'holdfast_storage_damaged{kind="log"}'
 FAST_SYNCS = 'etcd_disk_wal_fsync_duration_seconds_bucket{le="0.128"}'
 SLOW_CALLS = 'holdfast_slow_calls_total{method="put"}'
@@ -135,6 +136,10 @@ CASES = {
     "only a follower sees no tolerance": (cluster(n2={TOLERANCE: 0}), []),
     "a member is stale": (cluster(n2={STALENESS: rising(60)}), [alert("MemberStale", **JOB)]),
     "a condition lasts": (cluster(n2={BEHIND: 1}), [alert("Condition", name="behind", **JOB)]),
+    "two limits are close": (
+        cluster(n2={WATCHES_NEAR: 1, WATCHES_NEAR.replace("many_watches", "short_history"): during(5, 8, 1, None)}),
+        [alert("LimitNear", name=name, **JOB) for name in ("many_watches", "short_history")]),
+    "a limit is close for a minute": (cluster(n2={WATCHES_NEAR: during(5, 6, 1, None)}), []),
     "the leader changes often": (cluster(n2={CHANGES: lambda minute: minute // 3}), [alert("LeaderChangesOften", **JOB)]),
     "the leader changes rarely": (cluster(n2={CHANGES: lambda minute: minute // 5}), []),
     "a leader crashes repeatedly": (

@@ -156,7 +156,9 @@ class Dashboard(unittest.TestCase):
             self.await_panel(cluster, title, value)
         eventually(lambda: cluster.active_alerts() >= {"HoldfastNoLeader", "HoldfastCondition"}, "the outage is noticed", LIMIT)
         self.assertEqual([rule for rule in cluster.rules() if rule["health"] != "ok"], [])
-        for selector in set(re.findall(r'\w+\{job="holdfast"\}', (DOCS / "alerts.yml").read_text())):
+        # This cluster is close to no limit. tests/rpc/http/sharing_test.cc checks the series of such a warning.
+        absent = {'holdfast_limit_warning{job="holdfast"}'}
+        for selector in set(re.findall(r'\w+\{job="holdfast"\}', (DOCS / "alerts.yml").read_text())) - absent:
             self.assertTrue(cluster.values(f"last_over_time({selector}[10m])"), selector)
 
     def test_a_single_node_without_a_namespace_fills_the_dashboard_and_raises_no_alert(self):

@@ -48,11 +48,13 @@ class Metrics(unittest.TestCase):
             asked = set(re.findall(r"\b((?:etcd|holdfast|process)_\w+?)(?:_bucket)?\{", (DOCS / "alerts.yml").read_text()))
             self.assertGreater(len(told), 40)
             self.assertGreater(len(asked), 8)
-            while_unwell = {"holdfast_condition"}
+            while_unwell = {"holdfast_condition", "holdfast_limit_warning"}
             # dashboard_test.py checks these on members with TLS and scheduled backups.
             optional = {"holdfast_certificate_expiry_timestamp_seconds", "holdfast_backup_age_seconds", "holdfast_backup_present",
                         "holdfast_backup_interval_seconds",
                         "holdfast_backup_failures_total"}
+            # These need a quota or --metrics-users. tests/rpc/http/sharing_test.cc checks them.
+            optional |= {name for name in told if name.startswith(("holdfast_quota_", "holdfast_user_"))}
             self.assertEqual((told | asked) - there, while_unwell | optional)
 
     def test_promtool_accepts_the_metrics_of_scheduled_backups(self):
