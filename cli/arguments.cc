@@ -1,6 +1,7 @@
 #include "cli/arguments.h"
 
 #include <charconv>
+#include <cmath>
 #include <utility>
 
 #include "base/text.h"
@@ -26,6 +27,25 @@ Endpoint read_host_port(const std::string& name, const std::string& text) {
 
 std::uint64_t read_number(const std::string& name, const std::string& text) {
   return parse_number(name, text);
+}
+
+std::uint64_t read_size(const std::string& name, const std::string& text) {
+  constexpr std::pair<std::string_view, double> kUnits[] = {{"", 1},        {"k", 1e3},     {"m", 1e6},
+                                                            {"g", 1e9},     {"t", 1e12},    {"ki", 0x1p10},
+                                                            {"mi", 0x1p20}, {"gi", 0x1p30}, {"ti", 0x1p40}};
+  const std::string digits = text.substr(0, text.find_first_not_of("0123456789."));
+  std::string unit = CLI::detail::to_lower(text.substr(digits.size()));
+  if (unit.starts_with(' ')) unit.erase(0, 1);
+  if (unit.ends_with('b')) unit.pop_back();
+  double number = 0;
+  const auto [rest, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  const bool is_number = error == std::errc() && rest == digits.data() + digits.size() &&
+                         (!unit.empty() || digits.find('.') == std::string::npos);
+  for (const auto& [suffix, factor] : kUnits) {
+    const double bytes = std::round(number * factor);
+    if (is_number && unit == suffix && bytes > 0 && bytes <= 0x1p60) return static_cast<std::uint64_t>(bytes);
+  }
+  refuse_word(name, text, "a size greater than zero, such as 20MiB, 1.5Gi or 10GB");
 }
 
 /// An option whose one word `read(name, text)` turns into the target.
@@ -78,6 +98,11 @@ CLI::Option* add_number(CLI::App& app, const std::string& name, std::uint64_t& t
 CLI::Option* add_number(CLI::App& app, const std::string& name, std::optional<std::uint64_t>& target,
                         const std::string& description) {
   return add_read(app, name, target, description, "NUMBER", read_number);
+}
+
+CLI::Option* add_size(CLI::App& app, const std::string& name, std::uint64_t& target,
+                      const std::string& description) {
+  return add_read(app, name, target, description, "SIZE", read_size);
 }
 
 CLI::Option* add_lease_id(CLI::App& app, const std::string& name, client::LeaseId& target,

@@ -34,6 +34,9 @@ CLI::Option* add_number(CLI::App& app, const std::string& name, std::uint64_t& t
                         const std::string& description);
 CLI::Option* add_number(CLI::App& app, const std::string& name, std::optional<std::uint64_t>& target,
                         const std::string& description);
+/// A positive number of bytes, with the units of holdfastd's options.
+CLI::Option* add_size(CLI::App& app, const std::string& name, std::uint64_t& target,
+                      const std::string& description);
 CLI::Option* add_lease_id(CLI::App& app, const std::string& name, client::LeaseId& target,
                           const std::string& description);
 CLI::Option* add_host_port(CLI::App& app, const std::string& name, Endpoint& target,

@@ -6,8 +6,10 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <iostream>
 #include <utility>
 
+#include "base/text.h"
 #include "cli/quoted_text.h"
 #include "cli/tls_options.h"
 
@@ -90,6 +92,14 @@ int wrong_usage(const std::string& message) {
 }
 
 bool is_interactive() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
+
+bool confirm(const std::string& question) {
+  std::cerr << "holdfast: " << question << " [y/N] ";
+  std::string line;
+  std::getline(std::cin, line);
+  const std::string answer = CLI::detail::to_lower(std::string(trimmed(line)));
+  return answer == "y" || answer == "yes";
+}
 
 int fail(const client::Error& error) {
   const std::string message = error.message.empty() ? std::string(name_of(error.code)) : error.message;

@@ -69,6 +69,7 @@ void add_register_command(CLI::App& app, Chosen& chosen);
 void add_registry_commands(CLI::App& app, Chosen& chosen);
 void add_lock_command(CLI::App& app, Chosen& chosen);
 void add_locks_commands(CLI::App& app, Chosen& chosen);
+void add_runs_commands(CLI::App& app, Chosen& chosen);
 void add_election_commands(CLI::App& app, Chosen& chosen);
 void add_member_commands(CLI::App& app, Chosen& chosen);
 void add_leader_commands(CLI::App& app, Chosen& chosen);
@@ -76,6 +77,8 @@ void add_status_command(CLI::App& app, Chosen& chosen);
 void add_health_command(CLI::App& app, Chosen& chosen);
 void add_events_command(CLI::App& app, Chosen& chosen);
 void add_usage_command(CLI::App& app, Chosen& chosen);
+void add_top_command(CLI::App& app, Chosen& chosen);
+void add_quota_commands(CLI::App& app, Chosen& chosen);
 void add_snapshot_commands(CLI::App& app, Chosen& chosen);
 void add_cert_commands(CLI::App& app, Chosen& chosen);
 void add_user_commands(CLI::App& app, Chosen& chosen);
@@ -89,7 +92,8 @@ struct NoArguments {};
 template <typename Arguments>
 void choose(CLI::App* command, Chosen& chosen, std::shared_ptr<Arguments> arguments,
             int (*run)(Context&, const Arguments&)) {
-  command->callback([&chosen, arguments, run] {
+  command->callback([command, &chosen, arguments, run] {
+    if (!command->get_subcommands().empty()) return;  // one of its subcommands was chosen
     chosen = [arguments, run](Context& context) { return run(context, *arguments); };
   });
 }
@@ -100,6 +104,8 @@ void complain(const std::string& message);
 int wrong_usage(const std::string& message);
 /// A person reads the messages, and could answer.
 bool is_interactive();
+/// Prompts on stderr, and returns true if the user types "y" or "yes". Requires: is_interactive().
+bool confirm(const std::string& question);
 /// Tells on stderr what went wrong. Returns: the exit status that belongs to it.
 int fail(const client::Error& error);
 

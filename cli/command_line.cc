@@ -131,10 +131,11 @@ void add_commands(CLI::App& app, Chosen& chosen) {
     for (const auto add : adders) add(app, chosen);
   };
   group("Keys", {add_config_commands, add_lease_commands});
-  group("Locks", {add_lock_command, add_locks_commands, add_election_commands});
+  group("Locks", {add_lock_command, add_locks_commands, add_runs_commands, add_election_commands});
   group("Services", {add_register_command, add_registry_commands, add_check_commands, add_render_command});
-  group("Cluster", {add_status_command, add_health_command, add_events_command, add_usage_command,
-                    add_member_commands, add_leader_commands, add_snapshot_commands, add_cert_commands});
+  group("Cluster", {add_status_command, add_health_command, add_events_command, add_top_command,
+                    add_usage_command, add_quota_commands, add_member_commands, add_leader_commands,
+                    add_snapshot_commands, add_cert_commands});
   group("Users", {add_user_commands, add_login_commands});
   group("Other", {add_version_command, add_completion_command});
   app.footer(
@@ -168,6 +169,14 @@ bool needs_credentials(const CLI::App& command) {
     if (full_name(command).starts_with("holdfast " + name)) return false;
   }
   return true;
+}
+
+/// A command's own --user selects what to show, and must not affect the credentials.
+std::vector<std::string> without_user_filter(const Words& words) {
+  std::vector<std::string> named = words.named;
+  const CLI::Option* const filter = words.command->get_option_no_throw("--user");
+  if (filter != nullptr && filter->count() > 0) named.erase(std::ranges::find(named, "--user"));
+  return named;
 }
 
 /// COMMAND gets them in its environment, and may be built with a library that reads no URL.
@@ -208,7 +217,7 @@ int run(int argc, char** argv) {
   options.has_timeout = app.get_option("--timeout")->count() > 0;
   make_endpoints_plain(options);
   if (needs_credentials(*words.command)) {
-    if (const auto found = find_credentials(options, words.named); !found)
+    if (const auto found = find_credentials(options, without_user_filter(words)); !found)
       return wrong_usage(found.error().message);
   }
   Context context{options, Output(options.format), std::move(words.wrapped)};

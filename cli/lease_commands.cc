@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <set>
 
 #include "cli/arguments.h"
 #include "cli/command.h"
@@ -14,6 +15,8 @@
 namespace holdfast::cli {
 
 namespace {
+
+constexpr const char* kNoOwner = "(none)";
 
 Json time_left(const client::LeaseInfo& lease) {
   Json json;
@@ -41,6 +44,9 @@ int grant(Context& context, const GrantArguments& arguments) {
 struct LeaseArguments {
   client::LeaseId lease;
   bool once = false;
+  std::string owner;
+  bool force = false;
+  bool dry_run = false;
 };
 
 /// Returns: true if a signal that tells to end came before `limit` was over.
@@ -86,7 +92,98 @@ int keep_alive(Context& context, const LeaseArguments& arguments) {
   }
 }
 
+/// An empty `owner` selects all leases.
+client::Result<std::vector<client::LeaseInfo>> leases_of(client::Client& client, const std::string& owner) {
+  if (owner.empty()) return client.list_leases();
+  // An older leader omits the owners, so every lease would appear to have none.
+  constexpr std::uint16_t kOwnersLevel = 12;
+  const auto level = client.feature_level();
+  if (!level) return tl::unexpected(level.error());
+  if (*level < kOwnersLevel) {
+    return tl::unexpected(client::Error{
+        client::Errc::kNotEnabled,
+        "--owner needs feature level 12; upgrade all members to 0.6.0 or later, and see holdfast status"});
+  }
+  auto leases = client.list_leases();
+  const std::string wanted = owner == kNoOwner ? "" : owner;
+  if (leases) std::erase_if(*leases, [&](const client::LeaseInfo& lease) { return lease.owner != wanted; });
+  return leases;
+}
+
+struct LeaseCleanup {
+  std::uint64_t revoked = 0;
+  std::uint64_t in_use = 0;
+  milliseconds last_expiry{0};  ///< of the leases that are in use
+
+  void add_in_use(const client::LeaseInfo& lease) {
+    ++in_use;
+    last_expiry = std::max(last_expiry, lease.remaining);
+  }
+};
+
+client::Result<LeaseCleanup> clean_up_leases(client::Client& client, const LeaseArguments& arguments) {
+  const auto leases = leases_of(client, arguments.owner);
+  if (!leases) return tl::unexpected(leases.error());
+  LeaseCleanup cleanup;
+  if (arguments.dry_run) {
+    for (const client::LeaseInfo& lease : *leases) {
+      if (!lease.is_empty) cleanup.add_in_use(lease);
+    }
+    cleanup.revoked = leases->size() - cleanup.in_use;
+    return cleanup;
+  }
+  std::vector<client::LeaseId> sent;
+  std::set<std::uint64_t> selected;
+  for (const client::LeaseInfo& lease : *leases) {
+    selected.insert(lease.lease.value);
+    if (lease.is_empty || arguments.force) sent.push_back(lease.lease);
+  }
+  const auto revoked = client.revoke_leases(sent, {.force = arguments.force});
+  if (!revoked) return tl::unexpected(revoked.error());
+  cleanup.revoked = *revoked;
+  if (cleanup.revoked == selected.size()) return cleanup;
+  // Since the first list, the other leases may have expired or been renewed.
+  auto left = client.list_leases();
+  if (!left) {
+    left.error().message += "; " + quantity_text(cleanup.revoked, "lease") + " revoked";
+    return tl::unexpected(left.error());
+  }
+  for (const client::LeaseInfo& lease : *left) {
+    if (selected.contains(lease.lease.value)) cleanup.add_in_use(lease);
+  }
+  return cleanup;
+}
+
+std::string cleanup_text(const LeaseCleanup& cleanup, const LeaseArguments& arguments) {
+  const std::string would_be = arguments.dry_run ? " would be" : "";
+  std::string revoked = quantity_text(cleanup.revoked, "empty lease") + would_be + " revoked\n";
+  if (cleanup.in_use == 0) return revoked;
+  const std::string in_use = revoked + quantity_text(cleanup.in_use, "lease") + " in use";
+  if (!arguments.force) return in_use + would_be + " left; --force stops the renewals of leases in use\n";
+  if (arguments.dry_run) return in_use + " would expire, because renewals would be refused\n";
+  return in_use + ": renewals are now refused, and the last lease expires in " + about(cleanup.last_expiry) +
+         "\n";
+}
+
+int revoke_by_owner(Context& context, const LeaseArguments& arguments) {
+  client::Client client = context.connect();  // has no session, so the command cannot select its own lease
+  const auto cleanup = clean_up_leases(client, arguments);
+  if (!cleanup) return fail(cleanup.error());
+  const bool expires = arguments.force && cleanup->in_use > 0;
+  context.output.show([&] { return cleanup_text(*cleanup, arguments); },
+                      [&] {
+                        return Json{{"owner", arguments.owner},
+                                    {"revoked", cleanup->revoked},
+                                    {"in_use", cleanup->in_use},
+                                    {"last_expiry_ms", expires ? Json(cleanup->last_expiry.count()) : Json()},
+                                    {"dry_run", arguments.dry_run}};
+                      });
+  return kDone;
+}
+
 int revoke(Context& context, const LeaseArguments& arguments) {
+  if (!arguments.owner.empty()) return revoke_by_owner(context, arguments);
+  if (!arguments.lease) return wrong_usage("ID or --owner is required; see holdfast lease revoke --help");
   client::Client client = context.connect();
   const auto revoked = client.revoke_lease(arguments.lease);
   if (!revoked) return fail(revoked.error());
@@ -119,21 +216,28 @@ int show(Context& context, const LeaseArguments& arguments) {
 }
 
 std::string format_text(const std::vector<client::LeaseInfo>& leases) {
-  Table table({"LEASE", "TTL", "LEFT"});
+  Table table({"LEASE", "TTL", "LEFT", "OWNER"});
   for (const client::LeaseInfo& lease : leases) {
-    table.add({lease_text(lease.lease), duration_text(lease.ttl), about(lease.remaining)});
+    table.add(
+        {lease_text(lease.lease), duration_text(lease.ttl), about(lease.remaining), or_dash(lease.owner)});
   }
   return table.text();
 }
 
-int list_leases(Context& context, const NoArguments&) {
+Json listed_lease_json(const client::LeaseInfo& lease) {
+  Json json = time_left(lease);
+  json["owner"] = lease.owner;
+  return json;
+}
+
+int list_leases(Context& context, const LeaseArguments& arguments) {
   client::Client client = context.connect();
-  const auto leases = client.list_leases();
+  const auto leases = leases_of(client, arguments.owner);
   if (!leases) return fail(leases.error());
   // What is attached is shown lease by lease: a list of all leases with all they hold has no bound.
   context.output.show([&] { return format_text(*leases); },
                       [&] {
-                        return Json{{"leases", list_json(*leases, time_left)}};
+                        return Json{{"leases", list_json(*leases, listed_lease_json)}};
                       });
   return kDone;
 }
@@ -145,6 +249,30 @@ CLI::App* add_command_on_lease(CLI::App* leases, Chosen& chosen, const char* nam
   add_lease_id(*command, "ID", arguments->lease, "Lease ID")->required();
   choose(command, chosen, arguments, run);
   return command;
+}
+
+CLI::Option* add_lease_owner(CLI::App& command, LeaseArguments& arguments, const std::string& action) {
+  return add_filter(command, "--owner", arguments.owner,
+                    action +
+                        " that this user granted. Also accepts '(removed users)', and '(none)' for leases "
+                        "without an owner")
+      ->type_name("USER");
+}
+
+void add_lease_revoke(CLI::App& leases, Chosen& chosen) {
+  auto arguments = std::make_shared<LeaseArguments>();
+  CLI::App* const command = leases.add_subcommand(
+      "revoke", "Revoke a lease and remove everything attached to it, or revoke the empty leases of a user");
+  CLI::Option* const id = add_lease_id(*command, "ID", arguments->lease, "Lease ID");
+  CLI::Option* const owner = add_lease_owner(*command, *arguments, "Revoke the empty leases")->excludes(id);
+  command
+      ->add_flag("--force", arguments->force,
+                 "With --owner, also refuse the renewals of the leases that are in use, so that they expire")
+      ->needs(owner);
+  command->add_flag("--dry-run", arguments->dry_run, "With --owner, only count the leases")->needs(owner);
+  command->footer(
+      "A lease is empty if it has no keys, instances or lock claims, and is not a write session.");
+  choose(command, chosen, arguments, revoke);
 }
 
 }  // namespace
@@ -166,13 +294,15 @@ void add_lease_commands(CLI::App& app, Chosen& chosen) {
                                  kept, keep_alive);
   command->add_flag("--once", kept->once, "Renew the lease once and exit");
 
-  add_command_on_lease(leases, chosen, "revoke", "Revoke a lease and remove everything attached to it",
-                       std::make_shared<LeaseArguments>(), revoke);
+  add_lease_revoke(*leases, chosen);
   add_command_on_lease(leases, chosen, "show",
                        "Show a lease and the keys, instances and locks attached to it",
                        std::make_shared<LeaseArguments>(), show);
-  choose(leases->add_subcommand("list", "List all leases")->alias("ls"), chosen,
-         std::make_shared<NoArguments>(), list_leases);
+
+  auto listed = std::make_shared<LeaseArguments>();
+  command = leases->add_subcommand("list", "List all leases")->alias("ls");
+  add_lease_owner(*command, *listed, "List only the leases");
+  choose(command, chosen, listed, list_leases);
 }
 
 }  // namespace holdfast::cli

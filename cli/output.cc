@@ -59,6 +59,10 @@ std::string lease_text(client::LeaseId lease) { return lease ? id_text(lease.val
 
 std::string or_dash(std::string text) { return text.empty() ? "-" : text; }
 
+std::string quantity_text(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
 std::string about(std::chrono::milliseconds duration) {
   const auto count = duration.count();
   if (count < 10'000) return std::to_string(count / 1000) + "." + std::to_string(count / 100 % 10) + "s";

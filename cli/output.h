@@ -75,6 +75,8 @@ std::string id_text(std::uint64_t id);
 /// The same; "" for none.
 std::string lease_text(client::LeaseId lease);
 std::string or_dash(std::string text);
+/// "1 lease", "2 leases".
+std::string quantity_text(std::uint64_t count, const std::string& noun);
 /// To a precision that people want: "9.4s", "75s", "12m", "3h", "12d".
 std::string about(std::chrono::milliseconds duration);
 /// To a precision that people want: "512 B", "9.4 MiB", "120 GiB".

@@ -49,13 +49,14 @@ int show_usage(Context& context, const UsageArguments& arguments) {
         return usage_table(usage->keys, "KEY", "KEYS") + "\n" +
                usage_table(usage->services, "SERVICE", "INSTANCES") + "\n" +
                usage_table(usage->locks, "LOCK", "CLAIMS") + "\n" +
-               usage_table(usage->leases, "USER", "LEASES");
+               usage_table(usage->leases, "USER", "LEASES") + "\n" + usage_table(usage->runs, "LOCK", "RUNS");
       },
       [&] {
         return Json{{"keys", usage_json(usage->keys)},
                     {"services", usage_json(usage->services)},
                     {"locks", usage_json(usage->locks)},
-                    {"leases", usage_json(usage->leases)}};
+                    {"leases", usage_json(usage->leases)},
+                    {"runs", usage_json(usage->runs)}};
       });
   return kDone;
 }
@@ -65,7 +66,7 @@ int show_usage(Context& context, const UsageArguments& arguments) {
 void add_usage_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<UsageArguments>();
   CLI::App* const command =
-      app.add_subcommand("usage", "Show which keys, services, locks and leases use the most memory");
+      app.add_subcommand("usage", "Show which keys, services, locks, leases and runs use the most memory");
   command->add_option("PREFIX", arguments->prefix,
                       "Only keys, services and locks whose names start with this");
   add_number(*command, "--limit", arguments->limit, "Number of rows in each table (default: 10)");

@@ -92,7 +92,8 @@ def main() -> None:
         return page
 
     def write_pages(words: list[str]) -> None:
-        has_commands = " COMMAND [" in read_help(printed(programs / "holdfast", *words[1:], "--help")).usage
+        page = read_help(printed(programs / "holdfast", *words[1:], "--help"))
+        has_commands = " COMMAND [" in page.usage or "Commands" in page.sections
         names = printed(programs / "holdfast", "__complete", *words[1:], "").split() if has_commands else []
         write_page(words, 1, ["holdfast(1)" if words[1:] else "holdfastd(8)", *("-".join([*words, name]) + "(1)" for name in names)])
         for name in names:

@@ -33,18 +33,17 @@ def option_table(options: list[tuple[str, str]], brackets: str | None = None) ->
 
 
 def commands(program: pathlib.Path, words: list[str], section: str) -> Iterator[str]:
-    """Yields the entry of each command in a section of the help, or the entries of its subcommands."""
+    """Yields the entry of each command in a section of the help, and the entries of its subcommands."""
     for term, _ in rows(section):
         if term.startswith("$"):  # an example
             continue
         name, *aliases = term.split(", ")
         page = read_help(printed(program, *words, name, "--help"))
-        if "Commands" in page.sections:
-            yield from commands(program, [*words, name], page.sections["Commands"])
-            continue
-        alias = "".join(f" Alias: `{' '.join([*words, other])}`." for other in aliases)
-        entry = f"### holdfast {' '.join([*words, name])}\n\n`{page.usage}`\n\n{markdown(page.summary)}.{alias}\n"
-        yield entry + ("\n" + option_table(rows(page.sections["Options"])) if "Options" in page.sections else "")
+        if " COMMAND [" not in page.usage:
+            alias = "".join(f" Alias: `{' '.join([*words, other])}`." for other in aliases)
+            entry = f"### holdfast {' '.join([*words, name])}\n\n`{page.usage}`\n\n{markdown(page.summary)}.{alias}\n"
+            yield entry + ("\n" + option_table(rows(page.sections["Options"])) if "Options" in page.sections else "")
+        yield from commands(program, [*words, name], page.sections.get("Commands", ""))
 
 
 def generate(program: pathlib.Path, page: Help, titles: list[str]) -> str:

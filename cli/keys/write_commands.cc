@@ -7,7 +7,6 @@
 #include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <iostream>
 #include <vector>
 #include "cli/arguments.h"
 #include "cli/input_file.h"
@@ -136,11 +135,7 @@ int put(Context& context, const PutArguments& arguments) {
 client::Result<void> confirm_all(client::Client& client) {
   const auto all = client.get("", {.prefix = true, .count_only = true});
   if (!all) return tl::unexpected(all.error());
-  std::cerr << "holdfast: delete every key in the cluster (" << all->count << " in total)? [y/N] ";
-  std::string line;
-  std::getline(std::cin, line);
-  const std::string answer = CLI::detail::to_lower(std::string(trimmed(line)));
-  if (answer == "y" || answer == "yes") return {};
+  if (confirm("delete every key in the cluster (" + std::to_string(all->count) + " in total)?")) return {};
   return tl::unexpected(client::Error{client::Errc::kCancelled, "nothing was deleted"});
 }
 

@@ -162,6 +162,7 @@ client::LockOptions lock_options(const Context& context, const LockArguments& ar
   options.also = arguments.also;
   options.lock_delay = arguments.lock_delay;
   options.once = arguments.once;
+  options.keep = arguments.keep;
   options.at_least = arguments.at_least;
   options.outlast_outages = !context.options.has_timeout;
   options.on_outage = [name = arguments.name](const std::optional<client::Error>& why) {

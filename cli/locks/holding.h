@@ -27,6 +27,7 @@ struct LockArguments {
   std::vector<std::string> also;
   milliseconds lock_delay{0};
   std::string once;
+  milliseconds keep{0};
   bool signal_command_only = false;
   bool has_options = false;
 };

@@ -45,11 +45,15 @@ void add_mode_options(CLI::App& command, LockArguments& arguments) {
     if (text.empty()) refuse_word("--once", text, "a name for the run, such as today's date");
     arguments.once = text;
   };
-  command
-      .add_option_function<std::string>(
-          "--once", read_once,
-          "Run at most once under this run name. For 30 days, later attempts exit with the busy status")
-      ->type_name("TEXT");
+  CLI::Option* once =
+      command
+          .add_option_function<std::string>(
+              "--once", read_once,
+              "Run at most once under this run name. For 30 days, later attempts exit with the busy status")
+          ->type_name("TEXT");
+  add_duration(command, "--keep", arguments.keep, Zero::kRefused,
+               "Remember the run of --once for this long, from 1s to 30d (default: 30d)")
+      ->needs(once);
 }
 
 }  // namespace

@@ -64,8 +64,9 @@ std::string completions(CLI::App& app, std::vector<std::string> words) {
   words.pop_back();
   if (std::count(words.begin(), words.end(), "--") > 0) return "";
   const Words sorted = sort_words(app, words);
-  std::vector<std::string> candidates =
-      sorted.awaited != nullptr ? choices_of(*sorted.awaited) : command_names(*sorted.command);
+  std::vector<std::string> candidates = command_names(*sorted.command);
+  if (sorted.awaited != nullptr && (candidates.empty() || sorted.awaited->nonpositional()))
+    candidates = choices_of(*sorted.awaited);
   if (begun.starts_with('-')) candidates = option_names(*sorted.command);
   std::string lines;
   for (const std::string& candidate : candidates) {

@@ -38,16 +38,21 @@ constexpr std::string_view kExamples[] = {
     "lease grant 1m30s",
     "lease keep-alive 00000000000000a7",
     "lease revoke 00000000000000a7",
+    "lease revoke --owner ana --dry-run",
     "lease show 00000000000000a7",
     "lease list",
+    "lease list --owner '(removed users)'",
     "lock deploy -- ./deploy.sh",
     "lock nightly --try --at-least 1m --busy-status 0 -- ./backup.sh",
     "lock migrate --once schema-42 --busy-status 0 -- ./migrate.sh",
+    "lock report --once 2026-05-01 --keep 2d -- ./report.sh",
     "lock builds --permits 5 -- ./build.sh",
     "locks deploy",
     "locks deploy --past",
     "locks --consul",
     "unlock deploy --reason 'host is unresponsive'",
+    "runs shop/",
+    "runs forget shop/ --older-than 7d",
     "elect shop 10.0.0.5:8080 -- ./server",
     "observe shop --once",
     "proclaim shop 10.0.0.5:9090 --token 7",
@@ -73,7 +78,12 @@ constexpr std::string_view kExamples[] = {
     "events --prefix app/ --by ana",
     "events --kind service,lock --watch",
     "member list",
+    "top",
+    "top --user ana --addresses",
     "usage app/ --limit 20",
+    "quota set shop keys:shop/ services:shop- locks:shop/ --memory 20MiB",
+    "quota list",
+    "quota remove shop",
     "member add n4 n4.example:2380",
     "member promote n4",
     "member remove n3",
@@ -131,7 +141,7 @@ std::string term_of(const CLI::Option& option) {
 
 std::string synopsis(const CLI::App& command) {
   std::string text = full_name(command);
-  if (!commands_of(command).empty()) text += " COMMAND";
+  if (needs_subcommand(command)) text += " COMMAND";
   for (const CLI::Option* option : command.get_options()) {
     if (option->get_required()) {
       text += " " + term_of(*option);

@@ -65,11 +65,18 @@ class Sorter {
       takes_options_ = false;
     } else if (takes_options_ && looks_like_option(word)) {
       take_option(word);
-    } else if (!commands_of(*sorted_.command).empty()) {
+    } else if (is_command_expected(word)) {
       take_command(word);
     } else {
       take_positional(word);
     }
+  }
+
+  /// A command with both subcommands and arguments takes every other word as an argument.
+  bool is_command_expected(const std::string& word) const {
+    if (needs_subcommand(*sorted_.command)) return true;
+    const std::vector<std::string> commands = command_names(*sorted_.command);
+    return takes_options_ && sorted_.positionals.empty() && std::ranges::count(commands, word) > 0;
   }
 
   void take_command(const std::string& word) {
@@ -132,8 +139,8 @@ class Sorter {
     if (sorted_.wants_help) return;
     sorted_.awaited = next_positional();
     if (sorted_.command->get_parent() == nullptr) return refuse("missing command");
-    const std::vector<std::string> commands = command_names(*sorted_.command);
-    if (!commands.empty()) refuse("missing command, one of " + joined(commands, ", "));
+    if (needs_subcommand(*sorted_.command))
+      refuse("missing command, one of " + joined(command_names(*sorted_.command), ", "));
   }
 
   CLI::Option* next_positional() const {
@@ -173,6 +180,11 @@ std::string full_name(const CLI::App& command) {
 bool wraps_command(const CLI::App& command) {
   const std::string& name = command.get_name();
   return name == "lock" || name == "elect" || name == "register" || name == "watch";
+}
+
+bool needs_subcommand(const CLI::App& command) {
+  const auto is_positional = [](const CLI::Option* option) { return option->get_positional(); };
+  return !commands_of(command).empty() && command.get_options(is_positional).empty();
 }
 
 bool is_list(const CLI::Option& option) {

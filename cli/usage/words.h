@@ -26,6 +26,8 @@ Words sort_words(CLI::App& app, const std::vector<std::string>& words);
 std::string full_name(const CLI::App& command);
 /// It takes "-- COMMAND".
 bool wraps_command(const CLI::App& command);
+/// False for a command without subcommands, and for a command that also has arguments of its own.
+bool needs_subcommand(const CLI::App& command);
 /// It takes any number of words.
 bool is_list(const CLI::Option& option);
 std::vector<const CLI::App*> commands_of(const CLI::App& command);

@@ -1,5 +1,7 @@
 #include "cli/users/user_commands.h"
 
+#include <algorithm>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -133,13 +135,47 @@ int change_password(Context& context, const AuthArguments& arguments) {
   return changed ? show_change(context, *wanted, arguments.done) : fail(changed.error());
 }
 
+int remove_user(Context& context, const AuthArguments& arguments) {
+  client::Client client = context.connect();
+  if (const auto removed = client.change_auth(arguments.change); !removed) return fail(removed.error());
+  const int status = show_change(context, arguments.change, arguments.done);
+  const client::Usage usage = client.usage({.limit = 1000}).value_or(client::Usage());
+  std::uint64_t leases = 0;
+  for (const client::UsageGroup& owner : usage.leases.largest) {
+    // The member may not have applied the removal yet.
+    if (owner.name == "(removed users)" || owner.name == arguments.change.name) leases += owner.count;
+  }
+  if (leases > 0) {
+    complain("removed users still own " + quantity_text(leases, "lease") +
+             "; to clean up, run holdfast lease revoke --owner '(removed users)'");
+  }
+  return status;
+}
+
+/// Returns: the latest use of each token of the user, by ID. Empty if the members cannot report it.
+std::map<std::string, client::TokenUse> token_uses(client::Client& client, const std::string& user) {
+  std::map<std::string, client::TokenUse> uses;
+  const auto report = client.clients({user, client::ClientsOptions::kMaxLimit});
+  if (!report) return uses;
+  for (const client::TokenUse& use : report->tokens) {
+    if (client::TokenUse& latest = uses[use.id]; use.last_used >= latest.last_used) latest = use;
+  }
+  return uses;
+}
+
 int revoke_token(Context& context, const std::string& user, const std::string& id) {
   // The message omits the argument, which may be the token itself.
   constexpr std::size_t kIdDigits = 16;
   if (id.size() != kIdDigits || id.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
     return wrong_usage(
         "--revoke-id must be a token ID of 16 hex digits; holdfast user tokens USER lists the IDs");
-  if (const auto revoked = context.connect().revoke_token(user, id); !revoked) return fail(revoked.error());
+  client::Client client = context.connect();
+  auto revoked = client.revoke_token(user, id);
+  // A token that has expired can still have watches.
+  if (!revoked && revoked.error().code == client::Errc::kNotGranted &&
+      token_uses(client, user)[CLI::detail::to_lower(id)].has_ended)
+    revoked = client.revoke_ended_token(user, id);
+  if (!revoked) return fail(revoked.error());
   context.output.show([&] { return "user " + printable(user) + ": token " + id + " revoked\n"; },
                       [&] {
                         return Json{{"user", user}, {"id", id}};
@@ -168,19 +204,28 @@ int issue_token(Context& context, const AuthArguments& arguments) {
 const char* kind_of(const client::TokenInfo& token) { return token.is_login ? "login" : "issued"; }
 
 int list_tokens(Context& context, const AuthArguments& arguments) {
-  const auto tokens = context.connect().list_tokens(arguments.change.name);
+  client::Client client = context.connect();
+  const auto tokens = client.list_tokens(arguments.change.name);
   if (!tokens) return fail(tokens.error());
+  auto uses = token_uses(client, arguments.change.name);
   const auto text = [&] {
-    Table table({"ID", "KIND", "EXPIRES", "CURRENT"});
-    for (const client::TokenInfo& token : *tokens)
-      table.add({token.id, kind_of(token), moment_text(token.expires), token.is_current ? "yes" : "no"});
+    Table table({"ID", "KIND", "EXPIRES", "LAST-USED", "ADDRESS", "CURRENT"});
+    for (const client::TokenInfo& token : *tokens) {
+      const client::TokenUse& use = uses[token.id];
+      table.add({token.id, kind_of(token), moment_text(token.expires),
+                 use.id.empty() ? "-" : moment_text(use.last_used), or_dash(use.address),
+                 token.is_current ? "yes" : "no"});
+    }
     return table.text();
   };
-  const auto token_json = [](const client::TokenInfo& token) {
+  const auto token_json = [&uses](const client::TokenInfo& token) {
+    const client::TokenUse& use = uses[token.id];
     return Json{{"id", token.id},
                 {"kind", kind_of(token)},
                 {"expires", time_json(token.expires)},
-                {"current", token.is_current}};
+                {"current", token.is_current},
+                {"last_used", time_json(use.last_used)},
+                {"address", use.id.empty() ? Json() : Json(use.address)}};
   };
   context.output.show(text, [&] {
     return Json{{"user", arguments.change.name}, {"tokens", list_json(*tokens, token_json)}};
@@ -343,7 +388,7 @@ void add_users(CLI::App& users, Chosen& chosen) {
       .does(Action::kAddUser, " added")
       .with_if_not_exists("Succeed if the user already exists. The user's password is then not changed")
       .with_password();
-  Definition(users, chosen, "remove", "Remove a user", change)
+  Definition(users, chosen, "remove", "Remove a user", remove_user)
       .of("USER")
       .does(Action::kRemoveUser, " removed")
       .command.alias("rm");
@@ -383,7 +428,11 @@ void add_users(CLI::App& users, Chosen& chosen) {
           "Revoke only the token or login with this ID instead")
       ->type_name("ID")
       ->excludes(ttl, revoke);
-  Definition(users, chosen, "tokens", "List the IDs of a user's tokens and logins", list_tokens).of("USER");
+  Definition(users, chosen, "tokens", "List a user's tokens and logins, with their IDs and last use",
+             list_tokens)
+      .of("USER")
+      .command.footer(
+          "The members keep the last use of a token in memory, so it is known only since they started.");
   Definition(users, chosen, "list", "List all users, or show one user's permissions",
              list<AuthSubject::kUser, AuthSubject::kUsers>)
       .of("USER", false)

@@ -41,13 +41,16 @@ void CacheWriter::data_changed() {
 }
 
 void CacheWriter::source_failed(client::Errc code) {
-  if (code != client::Errc::kPermissionDenied && code != client::Errc::kNotLoggedIn &&
-      code != client::Errc::kInvalidToken && code != client::Errc::kWrongPassword) {
-    return;
-  }
+  if (code != client::Errc::kPermissionDenied) return;
   const std::lock_guard guard(mutex_);
   is_denied_ = is_closed_ = true;
   changed_.notify_one();
+}
+
+void CacheWriter::start_failed(client::Errc code) {
+  const bool is_unauthenticated = code == client::Errc::kNotLoggedIn || code == client::Errc::kInvalidToken ||
+                                  code == client::Errc::kWrongPassword;
+  source_failed(is_unauthenticated ? client::Errc::kPermissionDenied : code);
 }
 
 void CacheWriter::close() {

@@ -25,9 +25,11 @@ class CacheWriter {
   /// Errors: kUnavailable.
   client::Result<void> start();
   void data_changed();
-  /// Reports a permanent failure of a read or a watch. If access was denied, the file is deleted and never
-  /// written again, because a restart during an outage would otherwise restore the access.
+  /// Reports a permanent failure of a read or a watch. If the permission was denied, the file is deleted and
+  /// never written again, because a restart during an outage would otherwise restore the access.
   void source_failed(client::Errc code);
+  /// Like source_failed(), for the first read. Rejected credentials also delete the file.
+  void start_failed(client::Errc code);
   /// Waits for the last write or the deletion. Must be called before the destructor.
   void close();
 

@@ -36,6 +36,23 @@ std::vector<TokenInfo> read_token_list(schema::Auth::TokenList::Reader list) {
   return tokens;
 }
 
+Result<void> send_revocation(sdk::Runtime& runtime, std::string user, std::string id, bool may_have_ended) {
+  const auto ask = [user = std::move(user), id = std::move(id), may_have_ended](const sdk::Attempt& attempt) {
+    auto request = attempt.link.auth().revokeTokenRequest();
+    attempt.fill(request.initCall());
+    request.setUser(as_text(user));
+    request.setId(as_text(id));
+    request.setEnded(may_have_ended);
+    return sdk::ask_for_outcome<bool>(kj::mv(request), is_done);
+  };
+  const auto start = [ask, may_have_ended](sdk::Engine& engine) {
+    sdk::Request about{"revoke a token", Repeat::kNever, engine.call_deadline()};
+    if (may_have_ended) about.feature_level = sdk::kCleanupLevel;
+    return engine.caller().call<bool>(std::move(about), ask);
+  };
+  return without_flag(runtime.run<bool>(start, holdfast::Errc::kUnknown));
+}
+
 }  // namespace
 
 Result<Right> parse_right(std::string_view access, std::string_view scope) {
@@ -165,14 +182,11 @@ Result<std::vector<TokenInfo>> Client::list_tokens(std::string user) {
 }
 
 Result<void> Client::revoke_token(std::string user, std::string id) {
-  const auto ask = [user = std::move(user), id = std::move(id)](const sdk::Attempt& attempt) {
-    auto request = attempt.link.auth().revokeTokenRequest();
-    attempt.fill(request.initCall());
-    request.setUser(as_text(user));
-    request.setId(as_text(id));
-    return sdk::ask_for_outcome<bool>(kj::mv(request), is_done);
-  };
-  return without_flag(call_auth<bool>(*impl_->runtime, "revoke a token", Repeat::kNever, ask));
+  return send_revocation(*impl_->runtime, std::move(user), std::move(id), /*may_have_ended=*/false);
+}
+
+Result<void> Client::revoke_ended_token(std::string user, std::string id) {
+  return send_revocation(*impl_->runtime, std::move(user), std::move(id), /*may_have_ended=*/true);
 }
 
 }  // namespace holdfast::client

@@ -32,6 +32,9 @@ struct Request {
   std::uint16_t feature_level = 0;  ///< that the member must support
 };
 
+/// A member below this level would silently ignore the retention of a run, and that a token may have ended.
+constexpr std::uint16_t kCleanupLevel = 12;
+
 /// The level that a member must support for a request with this sequence number of its lease.
 constexpr std::uint16_t level_of_sequence(std::uint64_t sequence) {
   return sequence != 0 ? kJudgedClaimsLevel : 0;

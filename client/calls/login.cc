@@ -34,12 +34,14 @@ kj::Promise<Result<std::string>> log_in(Caller& caller, std::string user, std::s
 }
 
 Login::Login(Caller& caller, const client::Credentials& credentials, milliseconds timeout,
-             Callback<void(const Error&)> on_rejected)
+             Callback<void(const Error&)> on_rejected, Callback<void(std::string)> warn)
     : caller_(caller),
       user_(credentials.user),
       is_serializable_(credentials.serializable_login),
       timeout_(timeout),
+      has_rejection_handler_(credentials.on_rejected != nullptr),
       on_rejected_(std::move(on_rejected)),
+      warn_(std::move(warn)),
       password_(Secret::password_of(credentials)),
       configured_token_(Secret::token_of(credentials)),
       token_(trimmed(credentials.token)),
@@ -73,10 +75,11 @@ void Login::begin() {
       failure_ = got.error();
       if (failure_->code == Errc::kWrongPassword && password_.value().empty())
         failure_->message = "user " + user_ + " was specified without a password or a token";
+      if (failure_->code == Errc::kWrongPassword) log_rejection(*failure_);
       return;
     }
     failure_.reset();
-    is_due_ = false;
+    is_due_ = is_rejection_logged_ = false;
     token_ = got.value_or("");
   };
   trying_ = try_password(now() + timeout_).then(kj::mv(take)).fork();
@@ -92,6 +95,13 @@ kj::Promise<Result<std::string>> Login::try_password(Instant deadline) {
       });
 }
 
+/// A secret that can be replaced is reported to the application's handler instead, if there is a handler.
+void Login::log_rejection(const Error& error) {
+  if (has_rejection_handler_ && secret_rejected_by(error.code)->has_source()) return;
+  if (std::exchange(is_rejection_logged_, true)) return;
+  warn_("the cluster rejected the login" + (user_.empty() ? "" : " of user " + user_) + ": " + error.message);
+}
+
 bool Login::reload_password() {
   if (!password_.reload()) return false;
   failure_.reset();
@@ -103,7 +113,7 @@ bool Login::reload_token() {
   if (!configured_token_.reload()) return false;
   token_ = trimmed(configured_token_.value());
   tried_at_ = now();
-  is_rejection_reported_ = is_user_removed_ = false;
+  is_rejection_logged_ = is_rejection_reported_ = is_user_removed_ = false;
   return true;
 }
 
@@ -122,6 +132,8 @@ const Secret* Login::secret_rejected_by(Errc code) const {
 
 bool Login::awaits_rotation(const Error& error) {
   const Secret* const secret = secret_rejected_by(error.code);
+  // A client with a password replaces a rejected token by logging in.
+  if (error.code == Errc::kInvalidToken && password_.value().empty()) log_rejection(error);
   if (secret == nullptr || !secret->has_source() || is_user_removed_) return false;
   if (!std::exchange(is_rejection_reported_, true)) on_rejected_(error);
   return true;

@@ -26,7 +26,7 @@ constexpr milliseconds kRotationRetryInterval{500};
 class Login {
  public:
   Login(Caller& caller, const client::Credentials& credentials, milliseconds timeout,
-        Callback<void(const Error&)> on_rejected);
+        Callback<void(const Error&)> on_rejected, Callback<void(std::string)> warn);
 
   /// Empty: there is none, or none is needed.
   const std::string& token() const { return token_; }
@@ -49,6 +49,7 @@ class Login {
  private:
   void begin();
   kj::Promise<Result<std::string>> try_password(Instant deadline);
+  void log_rejection(const Error& error);
   bool reload_password();
   bool reload_token();
   /// Returns: null if `code` does not reject a secret.
@@ -58,10 +59,13 @@ class Login {
   const std::string user_;
   const bool is_serializable_;
   const milliseconds timeout_;
+  const bool has_rejection_handler_;  ///< the application has set Credentials::on_rejected
   Callback<void(const Error&)> on_rejected_;
+  Callback<void(std::string)> warn_;
   Secret password_;
   Secret configured_token_;
-  std::string token_;  ///< the configured token, or that of the last login
+  std::string token_;                 ///< the configured token, or that of the last login
+  bool is_rejection_logged_ = false;  ///< since the last successful login, or the last new token
   // Both apply to the current secret.
   bool is_rejection_reported_ = false;
   bool is_user_removed_ = false;

@@ -77,6 +77,7 @@ Result<sdk::LockWish> Lock::Impl::prepare(sdk::LockWish wish) {
     return wrong_options(name, "the options once and reentrant cannot be combined");
   if (options.at_least < milliseconds(0))
     return wrong_options(name, "the option at_least cannot be negative");
+  if (options.keep < milliseconds(0)) return wrong_options(name, "the option keep cannot be negative");
   for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
   wish.inside = wish.around;
   return wish;

@@ -32,6 +32,11 @@ constexpr milliseconds kBetweenLooks{100};
 
 bool may_pass(Errc code) { return is_unknown(code) || is_safe_to_retry(code); }
 
+/// The feature level that a member must support for the request.
+std::uint16_t level_of_claim(const client::LockOptions& options, std::uint64_t sequence) {
+  return options.keep != milliseconds(0) ? kCleanupLevel : level_of_sequence(sequence);
+}
+
 }  // namespace
 
 template <typename T>
@@ -199,7 +204,7 @@ kj::Promise<Result<HeldLock>> LockClaim::request() {
 
 kj::Promise<Result<LockGrant>> LockClaim::try_once() {
   Request about{"lock \"" + name_ + "\"", Repeat::kHarmless, deadline_, true};
-  about.feature_level = level_of_sequence(claim_.sequence());
+  about.feature_level = level_of_claim(options_, claim_.sequence());
   return engine_.caller()
       .call<LockGrant>(std::move(about),
                        [this](const Attempt& attempt) {
@@ -229,7 +234,7 @@ kj::Promise<Result<LockGrant>> LockClaim::wait_over(kj::Own<Link> link) {
     bool silent = false;
   };
   Link& used = *link;
-  if (auto supported = used.check_level(level_of_sequence(claim_.sequence())); !supported)
+  if (auto supported = used.check_level(level_of_claim(options_, claim_.sequence())); !supported)
     return Reply(fail(std::move(supported).error()));
   auto useless = link->useless().then([]() {
     return Ended{fail(Errc::kUnknown, "the member stopped responding, or its leader changed"), true};

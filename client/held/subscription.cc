@@ -147,7 +147,8 @@ kj::Promise<void> Subscription::again(Link* link, Error error) {
     give_up(std::move(error));
     return kj::READY_NOW;
   }
-  if (link != nullptr) {
+  // A new connection would only add to the load of a member that has no capacity for the watch.
+  if (link != nullptr && error.code != Errc::kOverloaded) {
     engine_.calls().leave(*link, error.message);
   }
   Instant at = now();

@@ -55,11 +55,13 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
       keepalives_(loop, initial_endpoints(options, seed, Random(seed + 1)), options.connect_timeout,
                   encryption_, outage_),
       caller_(loop, calls_, login_, Random(seed + 2)),
-      login_(caller_, options.credentials, options.call_timeout,
-             [this](const Error& why) {
-               if (const auto& on_rejected = options_.credentials.on_rejected)
-                 notify([on_rejected, error = to_public(why)] { on_rejected(error); });
-             }),
+      login_(
+          caller_, options.credentials, options.call_timeout,
+          [this](const Error& why) {
+            if (const auto& on_rejected = options_.credentials.on_rejected)
+              notify([on_rejected, error = to_public(why)] { on_rejected(error); });
+          },
+          [this](std::string message) { warn(std::move(message)); }),
       keeper_(loop, keepalives_, calls_, login_),
       idle_leases_(loop, keeper_,
                    [this](LeaseId lease) {

@@ -336,7 +336,7 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   const bool has_cached_instances = has_cache && cached && !impl->state->resolution().instances.empty();
   if (auto followed = impl->follow(may_start_stale && !has_cached_instances); !followed) {
     Error& error = followed.error();
-    impl->state->cache().source_failed(error.code);
+    impl->state->cache().start_failed(error.code);
     if (may_fall_back && !cached && error.code == Errc::kUnavailable)
       error.message += "; " + cached.error().message;
     if (!may_fall_back || !cached || error.code != Errc::kUnavailable)

@@ -25,7 +25,7 @@ SettingsState::SettingsState(std::string prefix, client::detail::UntypedValidato
 
 client::Result<void> SettingsState::open(const client::Result<void>& first_read) {
   if (!first_read && first_read.error().code != client::Errc::kUnavailable) {
-    cache_.source_failed(first_read.error().code);
+    cache_.start_failed(first_read.error().code);
     return first_read;
   }
   if (auto failure = first_read ? validate_latest() : first_read.error()) {

@@ -75,7 +75,8 @@ class Rotation(unittest.TestCase):
         return sorted(instance["id"] for instance in self.cluster.run("resolve", "web").json["instances"])
 
     def await_rejection(self, running):
-        eventually(lambda: "invalid" in running.errors(), f"{running.words} reports the rejection", 2 * PATIENCE)
+        eventually(lambda: any(word in running.errors() for word in ("invalid", "revoked")),
+                   f"{running.words} reports the rejection", 2 * PATIENCE)
         self.assertIsNone(running.process.poll(), running.errors())
 
     @in_background
@@ -190,7 +191,7 @@ class Rotation(unittest.TestCase):
         secret.revoke()
         self.restart()
         self.assertEqual(watch.end(), 1)
-        self.assertIn("the token is invalid", watch.errors())
+        self.assertIn("the token was revoked", watch.errors())
 
         template = cluster.file("template", "{{{key color}}}")
         for line in ("watch color", "lock a -- true", "register web --id a --address 127.0.0.1:1", f"render {template}:{template}.out",

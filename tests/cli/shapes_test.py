@@ -127,6 +127,7 @@ class Leases(SingleNode):
 
         listed = self.ok("lease", "list")
         self.assert_keys(listed, "leases")
+        self.assert_keys(listed["leases"][0], "lease", "ttl_ms", "remaining_ms", "owner")
         self.assertIn(lease, [one["lease"] for one in listed["leases"]])
 
         self.assertEqual(self.ok("lease", "keep-alive", lease, "--once"), {"lease": lease, "ttl_ms": 10000})
@@ -241,6 +242,43 @@ class Events(SingleNode):
                                  "key": "shape/event", "id": "", "detail": "", "revision": revision})
         self.assertLess(abs(event["time"] - time.time()), 600)
         self.assertEqual(self.spawn("events", "--prefix", "shape/", "--watch").json(), event)
+
+
+class Sharing(SingleNode):
+    def test_top(self):
+        def with_prefixes():
+            self.ok("put", "top/a", "1")
+            report = self.ok("top")
+            return report if report["prefixes"] else None
+        report = eventually(with_prefixes, "a request is sampled")
+        self.assert_keys(report, "accounts", "addresses", "prefixes", "tokens", "missing")
+        for row in (report["accounts"][0], report["addresses"][0]):
+            self.assert_keys(row, "user", "address", "load", "resource", "requests_per_second", "rejected_per_second",
+                             "received_bytes_per_second", "sent_bytes_per_second", "loop_time", "connections", "watches", "leases",
+                             "logins", "failed_logins_per_second")
+        self.assert_keys(report["prefixes"][0], "kind", "prefix", "user", "address", "requests_per_second")
+
+    def test_quotas(self):
+        self.assertEqual(self.ok("quota", "set", "shop", "keys:shop/", "--memory", "20MiB"), {"quota": "shop"})
+        listed = self.ok("quota", "list")
+        self.assert_keys(listed, "quotas")
+        self.assert_keys(listed["quotas"][0], "name", "scopes", "bytes", "used_bytes", "warn")
+        self.assertEqual(self.ok("quota", "remove", "shop"), {"quota": "shop"})
+
+    def test_runs_and_usage(self):
+        self.assertEqual(self.run_cli("lock", "job", "--once", "monday", "--", "true").status, 0)
+        listed = self.ok("runs")
+        self.assert_keys(listed, "runs")
+        self.assert_keys(listed["runs"][0], "lock", "once", "owner", "age_ms", "remaining_ms")
+        usage = self.ok("usage")
+        self.assert_keys(usage, "keys", "services", "locks", "leases", "runs")
+        self.assert_keys(usage["runs"], "count", "bytes", "largest")
+        self.assertEqual(self.ok("runs", "forget", "job"), {"forgotten": 1})
+
+    def test_revoke_by_owner(self):
+        lease = self.ok("lease", "grant", "1h")["lease"]
+        self.assert_keys(self.ok("lease", "revoke", "--owner", "(none)"), "owner", "revoked", "in_use", "last_expiry_ms", "dry_run")
+        self.assertEqual(self.run_cli("lease", "show", lease).status, 1)
 
 
 class Members(SingleNode):

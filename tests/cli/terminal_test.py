@@ -172,6 +172,14 @@ class Terminal(SingleNode):
         self.ok("put", "precious", "1")
         self.assertEqual(self.ok("del", "", "--prefix")["deleted"], 1)
 
+    def test_forgetting_runs_needs_a_confirmation(self):
+        self.assertEqual(self.run_cli("lock", "asked", "--once", "monday", "--", "true").status, 0)
+        for answer, status in (("no", 1), ("y", 0)):
+            session = self.start("holdfast", "runs", "forget", "asked")
+            session.see("[y/N]")
+            session.type(answer + "\n")
+            self.assertEqual((session.end(), len(self.ok("runs", "asked")["runs"])), (status, status))
+
     def test_colours_are_for_terminals_that_want_them(self):
         before = self.ok("put", "paint", "red")["revision"]
         self.ok("put", "paint", "green")

@@ -64,6 +64,16 @@ class Usage(unittest.TestCase):
         self.refused("--password-file", "f", "user", "add", "ana", says=["--user"])
         self.refused("--token-file", self.cluster.dir / "nowhere", "get", "k", says=["nowhere", "No such file"])
 
+    def test_quotas_and_cleanups_are_checked(self):
+        for size in ("0", "1.5", "MiB", "20MiBs", "1e3", "9999999999TiB"):
+            self.refused("quota", "set", "shop", "keys:shop/", "--memory", size, says=["--memory", size])
+        for line, says in (("quota set shop keys:shop/", "--memory"), ("quota set shop shop/ --memory 1MiB", "keys:PREFIX"),
+                           ("quota set shop cluster --memory 1MiB", "keys, services or locks"), ("top --limit 501", "500"),
+                           ("lease revoke 00000000000000a7 --owner ana", "--owner"), ("lease revoke 00000000000000a7 --dry-run", "--owner"),
+                           ("lease revoke --owner=", "empty"), ("runs forget", "PREFIX"), ("runs shop/ forget", "unexpected argument"),
+                           ("lock x --keep 1h", "--once")):
+            self.refused(*line.split(), says=[says])
+
     def test_a_password_on_the_command_line_is_refused_and_not_repeated(self):
         for line in ("--user ana:sesame get k", "login ana:sesame", "user add ana:sesame", "--password=sesame get k"):
             self.refused(*line.split(), says=["--password-file"])
@@ -189,6 +199,7 @@ class Unreachable(unittest.TestCase):
                       ["lock", "x", "--wait", "1m"], ["locks"], ["status"], ["member", "list"], ["member", "add", "n4", "h:1"], ["member", "promote", "n4"],
                       ["member", "remove", "n4"], ["member", "replace", "n1", "n4", "h:1"], ["leader", "transfer", "n1"],
                       ["events"], ["events", "--watch"], ["locks", "--consul"],
+                      ["top"], ["quota", "list"], ["runs"], ["runs", "forget", "x"], ["lease", "revoke", "--owner", "ana"],
                       ["whoami"], ["user", "list"], ["role", "add", "shop"], ["auth", "enable"], ["auth", "status"]):
             began = time.monotonic()
             done = cluster.run(*words, options=("--timeout", "300ms"))

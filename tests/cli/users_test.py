@@ -192,7 +192,7 @@ class Enabled(unittest.TestCase):
         kept.line()
         leases += [cluster.lock(name)[1][0]["lease"] for name in ("fay", "fay/other")]
 
-        cluster.ok("user", "token", "fay", "--revoke")
+        cluster.ok("user", "passwd", "fay", "--no-password")  # unlike a revocation, this leaves the watches open
         self.assertIn("log in again", cluster.refusal(token, "get", "fay"))
         cluster.ok("put", "fay", "later")
         self.assertEqual(keys.json()["value"], "later")
@@ -256,7 +256,7 @@ class Enabled(unittest.TestCase):
         streams.append(stream("registry/watch", {"service": "ida"}, bearer(token)))
         for events in streams:
             next(events)
-        cluster.ok("user", "token", "ida", "--revoke")
+        cluster.ok("user", "passwd", "ida", "--no-password")  # unlike a revocation, this leaves the streams open
         cluster.ok("put", "ida", "seen")
         cluster.spawn("register", "ida", "--id", "seen", "--address", "h:1").line()
         for events in streams:

@@ -57,6 +57,18 @@ TEST_CASE("a watch delivers every change of its range from its first revision on
   CHECK(take(*from_start, 3) == std::vector<std::string>{"before", "1", ""});
 }
 
+TEST_CASE("a watch that is rejected as overloaded is retried at the same member") {
+  Service service(2);
+  Client client(options_for(service));
+  for (int i = 0; i < 3; ++i) service.fault("config.watch", {Kind::kRefuse, holdfast::Errc::kOverloaded});
+  auto watch = client.watch("/a");
+  REQUIRE(watch);
+  put(service, "/a", "1");
+  CHECK(take(*watch, 1) == std::vector<std::string>{"1"});
+  CHECK(service.calls("config.watch") == 4);
+  CHECK((service.calls_at(0, "config.watch") == 0 || service.calls_at(1, "config.watch") == 0));
+}
+
 TEST_CASE("a watch goes on at another member without loss or repetition") {
   Service service(3);
   Client client(options_for(service));

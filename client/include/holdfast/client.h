@@ -15,6 +15,7 @@
 #include "holdfast/registration.h"
 #include "holdfast/result.h"
 #include "holdfast/settings.h"
+#include "holdfast/sharing.h"
 #include "holdfast/transaction.h"
 #include "holdfast/types.h"
 #include "holdfast/usage.h"
@@ -74,6 +75,9 @@ class Client {
   /// Returns: for each lease its TTL; zero: it has ended or never was.
   Result<std::vector<milliseconds>> keep_alive(const std::vector<LeaseId>& leases);
   Result<void> revoke_lease(LeaseId lease);
+  /// Revokes the leases that are still empty, in batches of 1,000. An error does not undo earlier batches.
+  /// Returns: the number of revoked leases. Errors: kNotEnabled below feature level 12.
+  Result<std::uint64_t> revoke_leases(const std::vector<LeaseId>& leases, RevokeOptions options = {});
   Result<LeaseInfo> show_lease(LeaseId lease);
   Result<std::vector<LeaseInfo>> list_leases();
 
@@ -101,6 +105,11 @@ class Client {
   Result<Lock> lock(std::string name, LockOptions options = {});
   /// Runs `job` with the lock, unless `run` was claimed before. Ignores `options.once` and `options.queue`.
   Result<RunOutcome> run_once(std::string name, std::string run, OnceJob job, LockOptions options = {});
+  /// The recorded runs of the locks with this prefix. Errors: kNotEnabled (a member older than 0.6.0).
+  Result<std::vector<RunInfo>> runs(std::string prefix = {});
+  /// Removes the records of runs in batches, so that the runs can be granted again. An error does not undo
+  /// earlier batches. Returns: the number of removed records. Errors: kNotEnabled below feature level 12.
+  Result<std::uint64_t> forget_runs(std::string prefix, milliseconds older_than = {});
   /// Ends a lock() that waits in the queue, from another thread: it returns kCancelled.
   void cancel_waiting_locks();
   Result<std::vector<LockInfo>> locks(std::string_view name = {});
@@ -144,6 +153,9 @@ class Client {
   Result<IssuedToken> issue_token_with_id(std::string user, milliseconds ttl);
   Result<std::vector<TokenInfo>> list_tokens(std::string user);
   Result<void> revoke_token(std::string user, std::string id);  ///< Errors: kNotGranted, kNotEnabled.
+  /// Like revoke_token(), but also accepts a token that has already ended, and ends its watches. An unknown
+  /// ID is not an error. Errors: kNotEnabled below feature level 12.
+  Result<void> revoke_ended_token(std::string user, std::string id);
   /// Needs no login. Revokes all of the user's tokens and logins. Errors: kWrongPassword, kNotEnabled.
   Result<void> change_password(std::string user, std::string current_password, std::string new_password);
 
@@ -183,6 +195,15 @@ class Client {
   Result<BackupInfo> backup(const TakeBackup& take, BackupOptions options = {});
   /// The largest key prefixes, services and locks, and the leases by user. Needs no quorum.
   Result<Usage> usage(UsageOptions options = {});
+  /// The load by user and address on all members. Needs no quorum. A caller that may not read the cluster
+  /// sees only its own user. Errors: kNotEnabled (a member older than 0.6.0).
+  Result<ClientReport> clients(ClientsOptions options = {});
+  /// Creates or replaces a memory quota. Errors: kInvalidArgument; kNotEnabled below feature level 12.
+  Result<void> set_quota(Quota quota);
+  Result<void> remove_quota(std::string name);  ///< Errors: kKeyNotFound, kNotEnabled.
+  Result<std::vector<Quota>> quotas();          ///< Errors: kNotEnabled (a member older than 0.6.0).
+  /// The cluster's feature level, as the connected member has applied it. Zero: a member older than 0.4.0.
+  Result<std::uint16_t> feature_level();
   /// One page of the timeline, newest first. Errors: kNotEnabled (a member older than 0.5.0).
   Result<TimelinePage> events(TimelineOptions options = {});
   /// This process's address as the cluster sees it: "host:port".

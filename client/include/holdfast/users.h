@@ -29,7 +29,7 @@ struct Credentials {
   /// Thread: the client's I/O thread, which the function must not block.
   std::function<std::optional<std::string>(const std::string& rejected)> reload_token = {};
   /// Runs on the client's executor, once per rejected secret, when a watch, a lock, a lease or a registration
-  /// starts to wait for the secret to be replaced.
+  /// starts to wait for the secret to be replaced. If it is not set, the client logs a warning.
   std::function<void(const Error&)> on_rejected = {};
   /// The member checks the password against its own state, so logging in needs no quorum. Such a login
   /// permits only status() and a serializable backup().
