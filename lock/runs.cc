@@ -1,5 +1,6 @@
 #include "lock/runs.h"
 
+#include "base/seeded_bug.h"
 #include "lock/claim.h"
 #include "lock/claim_memory.h"
 
@@ -12,6 +13,7 @@ constexpr int kForgottenAtOnce = 16;
 }  // namespace
 
 ClusterTime Run::expires() const {
+  if (HOLDFAST_SEEDED_BUG(run_ignores_its_retention)) return later(granted, milliseconds(Runs::kKept));
   return later(granted, keep > milliseconds(0) ? keep : milliseconds(Runs::kKept));
 }
 
@@ -34,7 +36,7 @@ std::size_t Runs::forget(const std::string& prefix, ClusterTime granted_until, s
   for (auto next = runs_.lower_bound(RunKey(prefix, ""));
        next != runs_.end() && next->first.first.starts_with(prefix) && count < most;) {
     const auto run = next++;
-    if (run->second.granted > granted_until) continue;
+    if (run->second.granted > granted_until && !HOLDFAST_SEEDED_BUG(forgetting_ignores_the_age)) continue;
     forget(run);
     ++count;
   }

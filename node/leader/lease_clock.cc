@@ -82,7 +82,7 @@ void LeaseClock::end_decided(LeaseId lease, const lease::LeaseTable& leases) {
   auto timer = timers_.find(lease);
   const lease::Lease* known = leases.find(lease);
   if (known && !known->ending) {
-    if (known->is_unlocked) stop_renewals(lease);
+    if (known->is_unlocked && !HOLDFAST_SEEDED_BUG(forced_revoke_allows_renewals)) stop_renewals(lease);
     if (timer != timers_.end() && !this->undecided(lease)) queue(lease, timer->second);
     return;
   }

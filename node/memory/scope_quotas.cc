@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "base/seeded_bug.h"
 #include "base/text.h"
 #include "node/memory/memory_demand.h"
 
@@ -44,7 +45,8 @@ Result<ScopeQuotas::Reservation> ScopeQuotas::admit(const state::Command& comman
         demand.is_claim ? std::max(quota->bytes / 10, kMinClaimAllowanceBytes) : 0;
     if (needed - std::min(needed, allowance) <= quota->bytes) continue;
     // A rejection would tell the client that its first attempt had no effect.
-    if (machine_.remembers(command.stamp) || (write.first && writes_.contains(write))) return Reservation();
+    const bool was_applied = machine_.remembers(command.stamp) && !HOLDFAST_SEEDED_BUG(quota_rejects_a_retry);
+    if (was_applied || (write.first && writes_.contains(write))) return Reservation();
     return quota_exceeded(*name, *quota, used, demand);
   }
   return growth.empty() ? Reservation() : reserve(std::move(growth), write);

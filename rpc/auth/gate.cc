@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "auth/token_id.h"
+#include "base/seeded_bug.h"
 #include "base/text.h"
 #include "rpc/auth/warn_list.h"
 #include "rpc/call_sequence.h"
@@ -126,7 +127,7 @@ Result<void> Gate::check(const Caller& caller, UserId user, const Request& reque
 
 Result<void> Gate::check(const Caller& caller, UserId user, std::span<const Use> uses) const {
   if (table().mode() == auth::Mode::kOff) return {};
-  if (is_revoked(caller))
+  if (is_revoked(caller) && !HOLDFAST_SEEDED_BUG(revoked_token_keeps_its_watch))
     return fail(Errc::kInvalidToken, "the token was revoked; log in again, or use another token");
   Result<void> allowed = decide(caller, user, uses);
   return allowed || is_enforced(allowed.error()) ? allowed : Result<void>();

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "base/seeded_bug.h"
 #include "state/operations/unlock.h"
 
 namespace holdfast::state {
@@ -13,7 +14,7 @@ namespace {
 void stop_lease(Tables& tables, LeaseId lease) {
   tables.leases.stop_renewals(lease);
   const lock::LockTable::Claims* const claims = tables.locks.attached_to(lease);
-  if (claims == nullptr) return;
+  if (claims == nullptr || HOLDFAST_SEEDED_BUG(forced_revoke_unlocks_nothing)) return;
   for (const auto& [name, claim] : *claims) {
     if (!claim.holds || !tables.locks.find_holder(name, Token(claim.number))->eviction.by.empty()) continue;
     const lock::Unlock unlock{
@@ -35,7 +36,7 @@ Reply OperationTraits<RevokeLeases>::apply(const RevokeLeases& revoke, Tables& t
   std::set<LeaseId> empty;
   for (const LeaseId lease : revoke.leases) {
     if (!tables.leases.is_live(lease) || tables.leases.find(lease)->owner == lease::kOfLogin) continue;
-    if (is_empty_lease(tables, lease)) {
+    if (is_empty_lease(tables, lease) || HOLDFAST_SEEDED_BUG(bulk_revoke_takes_a_lease_in_use)) {
       empty.insert(lease);
     } else if (revoke.force) {
       stop_lease(tables, lease);

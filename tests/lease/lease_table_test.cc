@@ -45,3 +45,19 @@ TEST_CASE("a loaded lease that was ending goes on ending") {
   CHECK(table.is_live(LeaseId(4)));
   CHECK(table.pending() == 0);
 }
+
+TEST_CASE("the leases of each owner are counted by their TTL, until they are removed") {
+  constexpr UserId kAna(1);
+  LeaseTable table;
+  table.grant(LeaseId(1), kMaxSessionTtl, false, kAna);
+  table.load({LeaseId(2), kMaxSessionTtl + milliseconds(1), false, false, kAna});
+  table.grant(LeaseId(3), kMaxSessionTtl);
+  CHECK(table.counts_of(kAna).short_lived == 1);
+  CHECK(table.counts_of(kAna).long_lived == 1);
+  for (const LeaseId id : {LeaseId(1), LeaseId(2)}) {
+    table.end(id);
+    table.remove(id);
+  }
+  CHECK_FALSE(table.by_owner().contains(kAna));
+  CHECK(table.counts_of(UserId()).total() == 1);
+}

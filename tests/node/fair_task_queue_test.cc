@@ -1,6 +1,7 @@
 #include "node/fair_task_queue.h"
 
 #include <deque>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -164,4 +165,75 @@ TEST_CASE("cheap tasks of ever new owners do not starve an expensive task") {
     loop.turn();
   }
   CHECK(is_done);
+}
+
+TEST_CASE("an account with 200 connections delays another account no more than one connection does") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  int polls = 0;
+  for (std::uint64_t i = 0; i < 2000; ++i) {
+    queue.add({i % 200, 1}, 1, [&] {
+      ++polls;
+      loop.time += milliseconds(1);
+    });
+  }
+  for (int put = 0; put < 50; ++put) {
+    int waited_for = -1;
+    queue.add({200, 2}, 1, [&, before = polls] { waited_for = polls - before; });
+    while (waited_for < 0) loop.turn();
+    CHECK(waited_for <= 1);
+    loop.turn();
+  }
+}
+
+TEST_CASE("accounts get equal shares, and so do the connections of each account") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  std::string order;
+  for (int i = 0; i < 2; ++i) queue.add({1, 1}, 1, [&] { order += 'a'; });
+  for (int i = 0; i < 2; ++i) queue.add({2, 1}, 1, [&] { order += 'b'; });
+  for (int i = 0; i < 4; ++i) queue.add({3, 2}, 1, [&] { order += 'X'; });
+  while (!queue.empty()) loop.turn();
+  CHECK(order == "aXbXaXbX");
+}
+
+TEST_CASE("accounts that are gone are forgotten") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  for (std::uint64_t number = 0; number < 10'000; ++number) {
+    queue.add({number, number}, 5, [] {});
+    loop.turn();
+  }
+  CHECK(queue.empty());
+  CHECK(queue.owners() < 100);
+}
+
+TEST_CASE("short turns run fewer tasks, until the given time") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  const auto [each, short_turn, long_turn] = GENERATE(table<int, int, int>({{0, 8, 64}, {100, 3, 20}}));
+  int done = 0;
+  for (std::uint64_t connection = 0; connection < 200; ++connection) {
+    queue.add(connection, 1, [&, time = std::chrono::microseconds(each)] {
+      ++done;
+      loop.time += time;
+    });
+  }
+  queue.shorten_turns_until(loop.time + milliseconds(10));
+  loop.turn();
+  CHECK(std::exchange(done, 0) == short_turn);
+  loop.time += milliseconds(10);
+  loop.turn();
+  CHECK(done == long_turn);
+}
+
+TEST_CASE("the time of each task is reported for its client") {
+  Turns loop;
+  node::FairTaskQueue queue(loop);
+  std::map<std::uint64_t, Duration> times;
+  queue.report_time([&](std::uint64_t client, Duration time) { times[client] += time; });
+  for (int i = 0; i < 2; ++i) queue.add({1, 1, 7}, 1, [&] { loop.time += milliseconds(3); });
+  queue.add({2, 1, 8}, 1, [&] { loop.time += milliseconds(1); });
+  while (!queue.empty()) loop.turn();
+  CHECK(times == std::map<std::uint64_t, Duration>{{7, milliseconds(6)}, {8, milliseconds(1)}});
 }

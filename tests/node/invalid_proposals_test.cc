@@ -72,6 +72,27 @@ std::vector<state::Operation> invalid_claims() {
           lock::Unlock{"deploy", {}, false, {"me", long_name()}}};
 }
 
+std::vector<state::Operation> invalid_cleanups() {
+  const Right scope{Right::Kind::kKeys, Right::kWrite, "a", "b"};
+  const lock::Acquire run{"job", LeaseId(1), lock::Mode::kExclusive,
+                          "me",  true,       {},
+                          1,     {},         {.once = "nightly", .keep = std::chrono::seconds(1)}};
+  return {state::SetQuota{long_name(), {{scope}, 1}},
+          state::SetQuota{"shop", {{scope}, 0}},
+          state::SetQuota{"shop", {{}, 1}},
+          state::SetQuota{"shop", {{scope, scope}, 1}},
+          state::SetQuota{"shop", {{{Right::Kind::kCluster, Right::kWrite}}, 1}},
+          state::SetQuota{"shop", {{{Right::Kind::kKeys, Right::kWrite, "b", "a"}}, 1}},
+          state::RemoveQuota{""},
+          state::RevokeLeases{},
+          state::RevokeLeases{std::vector<LeaseId>(state::RevokeLeases::kMaxLeases + 1, LeaseId(1))},
+          state::ForgetRuns{long_name()},
+          state::ForgetRuns{"", milliseconds(-1)},
+          changed(run, [](auto& request) { request.terms.once.clear(); }),
+          changed(run, [](auto& request) { request.terms.keep = milliseconds(999); }),
+          changed(run, [](auto& request) { request.terms.keep = lock::Runs::kKept + milliseconds(1); })};
+}
+
 std::vector<state::Operation> invalid_operations() {
   const std::vector<lock::OverdueWaiter> waiters(limits::kExpiryBatch + 1, {"deploy", LeaseId(1), 1});
   std::vector<state::Operation> all = {
@@ -111,7 +132,7 @@ std::vector<state::Operation> invalid_operations() {
       state::RaiseFeatureLevel{0},
       state::RecordCluster{std::string(5000, 'n')},
       state::RaiseFeatureLevel{std::numeric_limits<std::uint16_t>::max()}};
-  for (const auto& more : {invalid_instances(), invalid_claims()})
+  for (const auto& more : {invalid_instances(), invalid_claims(), invalid_cleanups()})
     all.insert(all.end(), more.begin(), more.end());
   return all;
 }

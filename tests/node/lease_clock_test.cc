@@ -33,6 +33,24 @@ TEST_CASE("an unlocked lease is renewed no more, and has its time, under a new l
   CHECK(clock.to_end(at(1999), 10) == std::vector{kLease});
 }
 
+TEST_CASE("a forced revocation stops the renewals when it is applied, and under a new leader") {
+  lease::LeaseTable leases = with_lease();
+  LeaseClock clock;
+  clock.start(leases, at(0));
+  clock.end_proposed(kLease);
+  CHECK(clock.renew(kLease, at(400)) == Renewal::kUndecided);
+  leases.stop_renewals(kLease);
+  clock.end_decided(kLease, leases);
+  int end = 1000;
+  if (GENERATE(false, true)) {
+    clock.start(leases, at(450));
+    end += 450;
+  }
+  CHECK(clock.renew(kLease, at(500)) == Renewal::kGone);
+  CHECK(clock.to_end(at(end - 1), 10).empty());
+  CHECK(clock.to_end(at(end), 10) == std::vector{kLease});
+}
+
 TEST_CASE("a busy leader gives an overdue lease a grace period") {
   LeaseClock clock;
   clock.start(with_lease(), at(0));

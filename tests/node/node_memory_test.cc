@@ -139,7 +139,8 @@ TEST_CASE_METHOD(Leader,
   CHECK(fill_with_leases(seconds(30)).code == Errc::kDiskFull);
   CHECK(percent_used() == 120);
   CHECK(is_rejected(put_of("old", 1)));
-  CHECK(is_rejected(state::MarkInstance{"web", "old", registry::Health::kWarning, "a longer note"}));
+  CHECK(is_rejected(state::MarkInstance{"web", "old", registry::Health::kWarning, std::string(129, 'n')}));
+  CHECK(propose(state::MarkInstance{"web", "old", registry::Health::kWarning, std::string(128, 'n')}));
   CHECK(propose(state::MarkInstance{"web", "old", registry::Health::kWarning}));
   CHECK(propose(instance("old")));
   CHECK(propose(acquire("old")));
@@ -193,13 +194,13 @@ TEST_CASE_METHOD(Leader, "the note of each worker of a shared instance counts to
     const registry::Instance& own = request.instance;
     return state::MarkInstance{request.service, own.id, own.health, own.note, own.lease};
   };
-  auto deciding = worker(Health::kWarning, std::string(100, 'd'));
+  auto deciding = worker(Health::kWarning, std::string(200, 'd'));
   const auto verbose = worker(Health::kPassing, std::string(1000, 'v'));
   auto quiet = worker(Health::kPassing, "");
   for (const auto& request : {verbose, deciding, quiet}) REQUIRE(propose(request));
   fill_completely();
 
-  quiet.instance.note = "shorter than the note of the instance";
+  quiet.instance.note = std::string(150, 'q');  // shorter than the note of the instance
   CHECK(is_rejected(mark_of(quiet)));
   CHECK(is_rejected(quiet));
   CHECK(propose(mark_of(verbose)));
@@ -306,10 +307,10 @@ TEST_CASE_METHOD(Leader, "an administrator can log in and open a session however
   const state::Author admin{node.machine().auth().id_of("admin")};
   const state::Author app{node.machine().auth().id_of("app")};
 
-  fill_with_leases(hours(1), app);
+  fill_with_leases(hours(1));
   CHECK(propose(state::AddToken{"first", "app", hours(1), "hash"}));
   CHECK(propose(state::GrantLease{hours(1)}, {}, admin));
-  fill_with_leases(seconds(30), app);
+  fill_with_leases(seconds(30));
   CHECK(is_rejected(state::AddToken{"second", "app", hours(1), "hash"}));
   CHECK(is_rejected(state::GrantLease{hours(1)}, admin));
   CHECK(propose(state::AddToken{"third", "admin", hours(1), "hash"}));
@@ -317,7 +318,208 @@ TEST_CASE_METHOD(Leader, "an administrator can log in and open a session however
   CHECK(propose(auth::Change{Action::kRemoveUser, "app"}, {}, admin));
 }
 
-TEST_CASE_METHOD(Leader, "records of locks, which cannot be deleted, never fill the memory quota") {
+/// Has the users shop and bank.
+struct LeaderWithUsers : Leader {
+  LeaderWithUsers() {
+    for (const char* name : {"root", "shop", "bank"})
+      REQUIRE(propose(auth::Change{Action::kAddUser, name, {}, {}, "hash"}));
+    REQUIRE(propose(auth::Change{Action::kGrantRoles, "root", {"root"}}));
+    REQUIRE(propose(auth::Change{Action::kEnable}));
+    shop.user = node.machine().auth().id_of("shop");
+    bank.user = node.machine().auth().id_of("bank");
+  }
+  state::AddToken login(const std::string& user) {
+    return {"token " + std::to_string(++names), user, hours(1), "hash"};
+  }
+
+  state::Author shop;
+  state::Author bank;
+};
+
+TEST_CASE_METHOD(LeaderWithUsers,
+                 "the account that leaks leases is rejected first, but keeps its write sessions") {
+  const Error error = fill_with_leases(hours(1), shop);
+  CHECK(error.code == Errc::kDiskFull);
+  CHECK_THAT(error.message, Catch::Contains("leases with a TTL above 30s"));
+  CHECK(percent_used() == 80);
+  CHECK(is_rejected(state::CreateSession{{.node = "host"}, hours(1), "10.0.0.1"}, shop));
+  CHECK(propose(state::GrantLease{seconds(30)}, {}, shop));
+  CHECK(propose(login("shop"), {}, shop));
+  CHECK(propose(state::GrantLease{hours(1)}, {}, bank));
+
+  // A second leak gets half of the remaining memory.
+  fill_with_leases(hours(1), bank);
+  CHECK(percent_used() == 90);
+  CHECK(propose(put_of("key")));
+}
+
+TEST_CASE_METHOD(LeaderWithUsers, "the user who leaks logins is rejected first") {
+  const Error error = fill([this](const std::string&) { return login("shop"); }, state::Author());
+  CHECK_THAT(error.message, Catch::Contains("logins"));
+  CHECK(percent_used() == 80);
+  CHECK(propose(login("bank"), {}, state::Author()));
+  CHECK(propose(state::GrantLease{seconds(30)}, {}, shop));
+}
+
+TEST_CASE_METHOD(LeaderWithUsers, "every account gets four write sessions and four logins at full memory") {
+  fill_completely();
+  for (int i = 0; i < 4; ++i) {
+    CHECK(propose(state::GrantLease{seconds(30)}, {}, shop));
+    CHECK(propose(login("shop"), {}, state::Author()));
+  }
+  CHECK(is_rejected(state::GrantLease{seconds(30)}, shop));
+  CHECK(is_rejected(login("shop"), state::Author()));
+  CHECK(is_rejected(state::GrantLease{hours(1)}, bank));
+  CHECK(propose(state::GrantLease{seconds(30)}, {}, bank));
+}
+
+TEST_CASE_METHOD(Leader, "without users, the share of an address counts the leases that the leader granted") {
+  state::Author leaking;
+  leaking.granted.long_lived = 1000;
+  CHECK(propose(state::GrantLease{hours(1)}, {}, leaking));
+  while (!node.memory().warning) REQUIRE(propose(put_of("k" + std::to_string(++names))));
+  CHECK(is_rejected(state::GrantLease{hours(1)}, leaking));
+  CHECK(propose(state::GrantLease{hours(1)}, {}, state::Author()));
+}
+
+TEST_CASE_METHOD(Leader, "quotas can be set, and leases and runs removed, at full memory") {
+  fill_completely();
+  CHECK(propose(state::SetQuota{"all", {{{Right::Kind::kKeys, Right::kWrite}}, 1000}}));
+  CHECK(propose(state::RemoveQuota{"all"}));
+  CHECK(propose(state::ForgetRuns{}));
+  CHECK(propose(state::RevokeLeases{{lease}}));
+}
+
+TEST_CASE_METHOD(Leader, "a lease that was revoked by force cannot be renewed, and expires after its TTL") {
+  const LeaseId held = std::get<state::LeaseGranted>(propose(state::GrantLease{seconds(5)}).value()).lease;
+  REQUIRE(propose(config::Put{"key", Blob("v"), held, {}}));
+  const auto renewed_ttl = [&] {
+    std::optional<milliseconds> ttl;
+    node.keep_alive({held}, seconds(1),
+                    [&](Result<std::vector<KeptAlive>> kept) { ttl = kept.value().front().ttl; });
+    wait(milliseconds(10));
+    return ttl.value();
+  };
+  REQUIRE(propose(state::RevokeLeases{{held}}));
+  CHECK(renewed_ttl() == seconds(5));
+  REQUIRE(propose(state::RevokeLeases{{held}, true}));
+  wait(seconds(4));
+  CHECK(renewed_ttl() == seconds(0));
+  CHECK(node.machine().leases().is_live(held));
+  wait(seconds(2));
+  CHECK(node.machine().config().find("key") == nullptr);
+}
+
+/// The names that Leader::fill() uses have a quota.
+struct LeaderWithQuota : Leader {
+  static constexpr std::uint64_t kTeamBytes = 20'000;
+  static constexpr std::uint64_t kClaimBytes = kTeamBytes + (256 << 10);
+
+  LeaderWithQuota() { set_quota(false); }
+
+  void set_quota(bool warns_only) {
+    state::SetQuota set{"team", {{}, kTeamBytes, warns_only}};
+    for (const char* scope : {"keys:fill/", "services:fill/", "locks:fill/"})
+      set.quota.scopes.push_back(parse_right("write", scope).value());
+    REQUIRE(propose(set));
+  }
+  std::uint64_t used() const {
+    const state::Tables& tables = node.machine().tables();
+    return state::used_bytes(tables, *tables.quotas.find("team"));
+  }
+  lock::Acquire run(const std::string& once) {
+    lock::Acquire request = acquire("fill/" + once);
+    request.terms.once = once;
+    return request;
+  }
+};
+
+TEST_CASE_METHOD(LeaderWithQuota,
+                 "a quota rejects new keys and runs first, and claims at a second threshold") {
+  REQUIRE(propose(put_of("fill/old")));
+  const Token token = std::get<state::LockAnswer>(propose(acquire("fill/old")).value()).acquired.token;
+  const Error error = fill_with_keys(10);
+  CHECK((error.code == Errc::kDiskFull && error.reason == Reason::kQuotaExceeded));
+  CHECK_THAT(error.message, Catch::Contains("quota \"team\""));
+  CHECK((used() <= kTeamBytes && used() > kTeamBytes - 1000));
+  CHECK(is_rejected(put_of("fill/old", 2000)));
+  CHECK(
+      is_rejected(state::Transaction{{}, {}, {state::PutStep{"fill/new", Blob(std::string(100, 'v')), {}}}}));
+  CHECK(is_rejected(run("nightly")));
+  CHECK(propose(put_of("other")));
+
+  state::RegisterInstance registration = instance("1");
+  registration.service = "fill/web";
+  CHECK(propose(registration));
+  CHECK(propose(config::Put{"fill/leased", Blob("v"), lease, {}}));
+  CHECK(fill([this](const std::string& name) { return acquire(name); }).reason == Reason::kQuotaExceeded);
+  CHECK((used() <= kClaimBytes && used() > kClaimBytes - 2000));
+  CHECK(is_rejected(config::Put{"fill/leased", Blob(std::string(2000, 'v')), lease, {}}));
+
+  CHECK(propose(registration));
+  CHECK(propose(put_of("fill/old")));
+  CHECK(propose(acquire("fill/old")));
+  CHECK(propose(state::ReleaseLock{"fill/old", token}));
+  CHECK(propose(delete_prefix("fill/")));
+  CHECK(propose(state::RevokeLease{lease}));
+  CHECK(used() == 0);
+  CHECK(propose(put_of("fill/new")));
+}
+
+TEST_CASE_METHOD(LeaderWithQuota, "forgetting runs makes room in their quota") {
+  for (;;) {
+    const lock::Acquire request = run(std::to_string(++names));
+    const state::Reply reply = propose(request);
+    if (!reply) break;
+    REQUIRE(propose(state::ReleaseLock{request.lock, std::get<state::LockAnswer>(*reply).acquired.token}));
+  }
+  CHECK(used() <= kTeamBytes);
+  CHECK(propose(run("1")).error().code == Errc::kLockHeld);
+  REQUIRE(propose(state::ForgetRuns{"fill/"}));
+  CHECK(propose(run("1")));
+}
+
+TEST_CASE_METHOD(LeaderWithQuota, "a quota that only warns, or was removed, rejects nothing") {
+  fill_with_keys();
+  SECTION("warns") { set_quota(true); }
+  SECTION("removed") { REQUIRE(propose(state::RemoveQuota{"team"})); }
+  CHECK(propose(put_of("fill/large", 2 * kTeamBytes)));
+}
+
+TEST_CASE_METHOD(LeaderWithQuota, "pending writes count toward a quota until they are applied") {
+  std::vector<std::optional<state::Reply>> replies(100);
+  config::Put put = put_of("");
+  const bool succeeds = GENERATE(true, false);
+  if (!succeeds) put.expected = Revision(1);
+  for (auto& reply : replies) {
+    put.key = "fill/" + std::to_string(++names);
+    begin(put, reply);
+  }
+  settle();
+  CHECK(replies.front().value().has_value() == succeeds);
+  CHECK(replies.back().value().error().reason == Reason::kQuotaExceeded);
+  CHECK(used() <= kTeamBytes);
+  REQUIRE(propose(delete_prefix("fill/")));
+  fill_with_keys();
+  CHECK(used() > kTeamBytes - 2000);
+}
+
+TEST_CASE_METHOD(LeaderWithQuota, "a quota does not reject the retry of a pending or applied write") {
+  const config::Put put = put_of("fill/once", kTeamBytes * 3 / 4);
+  std::optional<state::Reply> first;
+  begin(put, first, {lease, 1, 1});
+  SECTION("pending") {}
+  SECTION("applied") {
+    REQUIRE(propose(delete_prefix("fill/")));
+    fill_with_keys();
+  }
+  const state::Reply retried = propose(put, {lease, 1, 1});
+  CHECK(retried.value() == first.value().value());
+  CHECK(propose(put_of("fill/next", kTeamBytes * 3 / 4), {lease, 2, 1}).error().reason ==
+        Reason::kQuotaExceeded);
+}
+
+TEST_CASE_METHOD(Leader, "the records of runs and past holders never fill the memory quota") {
   const bool uses_once = GENERATE(true, false);
   const auto cycle = [&](const lock::Acquire& request) {
     const state::Reply reply = propose(request);

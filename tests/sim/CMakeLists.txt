@@ -7,7 +7,8 @@ foreach(module base lease lock registry config auth state raft node storage clie
 endforeach()
 # What is behind the clients' protocol.
 file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc ${CMAKE_SOURCE_DIR}/rpc/auth/*.cc
-     ${CMAKE_SOURCE_DIR}/rpc/catalog/*.cc ${CMAKE_SOURCE_DIR}/rpc/methods/*.cc ${CMAKE_SOURCE_DIR}/rpc/stages/*.cc)
+     ${CMAKE_SOURCE_DIR}/rpc/accounts/*.cc ${CMAKE_SOURCE_DIR}/rpc/catalog/*.cc ${CMAKE_SOURCE_DIR}/rpc/methods/*.cc
+     ${CMAKE_SOURCE_DIR}/rpc/stages/*.cc)
 list(APPEND simulated ${calls} ${CMAKE_SOURCE_DIR}/rpc/events/cluster_monitor.cc ${CMAKE_SOURCE_DIR}/rpc/probes/probe_outcome.cc
      ${CMAKE_SOURCE_DIR}/tls/sha256.cc)
 list(REMOVE_ITEM simulated ${CMAKE_SOURCE_DIR}/base/check.cc)

@@ -33,6 +33,7 @@ struct Surroundings {
   bool compacts = false;         ///< clients say now and then where the history is to begin
   /// A deliberate bug, to see that it is found: a repeated command gets a new sequence number.
   bool careless = false;
+  bool has_cleanup = false;  ///< see WorldOptions
 
   /// Runs `what` when the client's clock shows `when`.
   void at(Instant when, Callback<void()> what) const { schedule.at(clock.when(when), std::move(what)); }

@@ -63,6 +63,12 @@ enum class Figure : std::size_t {
   kIdentical,       ///< a registration changed nothing
   kReturned,        ///< a process that had passed registered again as critical after it lost its lease
   kUpgraded,        ///< a cluster that ran at level::kHealth was upgraded
+  kLeaseRevoked,    ///< a bulk revocation ended an empty lease
+  kLeaseStopped,    ///< a forced revocation stopped the renewals of a lease that was in use
+  kRunForgotten,    ///< an operator removed the record of a run
+  kRunRepeated,     ///< a run was granted again after its record had expired
+  kQuotaExceeded,   ///< a quota rejected a writer's command
+  kWatchRevoked,    ///< a watch ended because its token was revoked
 
   // Only in worlds with a catalog.
   kKeyAcquired,          ///< a session acquired a key
@@ -95,7 +101,7 @@ enum class Figure : std::size_t {
 };
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
-constexpr std::size_t kFigures = 79;
+constexpr std::size_t kFigures = 85;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -155,6 +161,12 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "identical",
                                                  "returned",
                                                  "upgraded",
+                                                 "leases_revoked",
+                                                 "leases_stopped",
+                                                 "runs_forgotten",
+                                                 "runs_repeated",
+                                                 "quotas_exceeded",
+                                                 "watches_revoked",
                                                  "keys_acquired",
                                                  "keys_held",
                                                  "keys_delayed",

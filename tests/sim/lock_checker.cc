@@ -51,7 +51,7 @@ LockModel::Claim claim_requested_by(const state::Command& command, const state::
 void LockChecker::begin_with(const state::Machine& machine, Token last_token) {
   const lock::LockTable& table = machine.locks();
   last_token_ = last_token;
-  for (const auto& [key, run] : table.runs().all()) runs_.insert(key);
+  for (const auto& [key, run] : table.runs().all()) runs_[key] = {run.granted, run.keep};
   for (const auto& [name, stored] : table.all()) {
     const auto claim_of = [&table, &lock_name = name](const auto& one) {
       Claim claim{one.lease, one.mode, one.owner, one.terms, {}, {one.since, one.since_wall}};
@@ -99,6 +99,13 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
   }
 }
 
+bool LockChecker::has_run(const std::string& name, const std::string& once) const {
+  const auto found = runs_.find({name, once});
+  if (found == runs_.end()) return false;
+  const Run& run = found->second;
+  return run.keep == milliseconds(0) || now_.cluster < run.granted + run.keep;
+}
+
 void LockChecker::check_response(const state::Command& command, const state::Applied& applied) {
   const std::string& name = std::get<lock::Acquire>(command.operation).lock;
   const state::Reply& reply = applied.reply;
@@ -116,7 +123,7 @@ void LockChecker::check_response(const state::Command& command, const state::App
   check_nested_reader(reply ? std::get<state::LockAnswer>(*reply).acquired : lock::Acquired(),
                       !applied.events.empty());
   if (requested_.mode == lock::Mode::kPermit) check_permits(name, is_rejected);
-  if (is_busy && requested_.terms.once.empty() && model_.must_be_granted(requested_))
+  if (is_busy && !has_run(name, requested_.terms.once) && model_.must_be_granted(requested_))
     verdict_.fail(Invariant::kQueueOrder, "a try fails although it could hold " + name);
 }
 
@@ -212,8 +219,7 @@ void LockChecker::granted(const lock::Change& change, Claim claim, const state::
   if (!is_part) writer ? verdict_.count(Figure::kDowngraded) : check_turn(claim);
   if (!machine.leases().is_live(change.lease))
     verdict_.fail(Invariant::kDeadLease, "a dead lease was granted " + name);
-  if (!writer && !claim.terms.once.empty() && !runs_.emplace(name, claim.terms.once).second)
-    verdict_.fail(Invariant::kExactlyOnce, "run " + claim.terms.once + " of " + name + " is made twice");
+  if (!writer && !claim.terms.once.empty()) record_run(name, claim.terms);
   if (!lock.holders.empty())
     verdict_.count(claim.mode == lock::Mode::kShared ? Figure::kShared : Figure::kPermits);
   if (is_part) verdict_.count(Figure::kSeveralLocks);
@@ -223,6 +229,13 @@ void LockChecker::granted(const lock::Change& change, Claim claim, const state::
   lock.holders[change.token] = std::move(claim);
   last_token_ = std::max(last_token_, change.token);
   last_granted_ = change.lease;
+}
+
+void LockChecker::record_run(const std::string& name, const lock::Terms& terms) {
+  if (has_run(name, terms.once))
+    verdict_.fail(Invariant::kExactlyOnce, "run " + terms.once + " of " + name + " is made twice");
+  const bool is_new = runs_.insert_or_assign({name, terms.once}, Run{now_.cluster, terms.keep}).second;
+  if (!is_new) verdict_.count(Figure::kRunRepeated);
 }
 
 void LockChecker::check_room(const std::string& name, const Claim& claim) {
@@ -304,6 +317,10 @@ void LockChecker::reservation_ended(const lock::Change& change, const state::Com
 void LockChecker::check_effect(const state::Command& command) {
   if (const auto* const downgrade = std::get_if<lock::Downgrade>(&command.operation))
     check_downgraded(*downgrade);
+  if (const auto* const revoke = std::get_if<state::RevokeLeases>(&command.operation);
+      revoke != nullptr && revoke->force)
+    check_forced(*revoke);
+  if (const auto* const forget = std::get_if<state::ForgetRuns>(&command.operation)) forget_runs(*forget);
   if (frees_at_once(command)) {
     const auto& unlock = std::get<lock::Unlock>(command.operation);
     if (!unlock.token && !model_.at(unlock.lock).reserved.empty())
@@ -318,6 +335,26 @@ void LockChecker::check_effect(const state::Command& command) {
     if (former->second.free_at <= now_.cluster && former->second.minimum_hold_left(now_) == milliseconds(0))
       verdict_.fail(Invariant::kMinimumHold, overdue.lock + " stays taken although its time is over");
   }
+}
+
+/// A holder that is not unlocked could be revoked by its client while its work still runs.
+void LockChecker::check_forced(const state::RevokeLeases& revoke) {
+  for (const auto& [name, lock] : model_.locks) {
+    for (const auto& [token, holder] : lock.holders) {
+      if (!holder.is_unlocked && std::ranges::find(revoke.leases, holder.lease) != revoke.leases.end())
+        verdict_.fail(Invariant::kLeaseLowerBound, "a forced revocation does not unlock " + name);
+    }
+  }
+}
+
+/// A world has far fewer runs than one command may forget.
+void LockChecker::forget_runs(const state::ForgetRuns& forget) {
+  std::erase_if(runs_, [&](const auto& row) {
+    const bool matches =
+        row.first.first.starts_with(forget.prefix) && now_.cluster - row.second.granted >= forget.older_than;
+    if (matches) verdict_.count(Figure::kRunForgotten);
+    return matches;
+  });
 }
 
 void LockChecker::check_downgraded(const lock::Downgrade& downgrade) {

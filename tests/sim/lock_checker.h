@@ -29,6 +29,12 @@ class LockChecker {
  private:
   using Claim = LockModel::Claim;
   using Lock = LockModel::Lock;
+  struct Run {
+    ClusterTime granted;
+    milliseconds keep;  ///< zero: 30 days
+  };
+
+  bool has_run(const std::string& name, const std::string& once) const;
 
   // The response, against the model before the command.
   void check_response(const state::Command& command, const state::Applied& applied);
@@ -40,18 +46,21 @@ class LockChecker {
   void granted(const lock::Change& change, Claim claim, const state::Machine& machine);
   void check_room(const std::string& name, const Claim& claim);
   void check_turn(const Claim& claim);
+  void record_run(const std::string& name, const lock::Terms& terms);
   void released(const lock::Change& change, const state::Command& command);
   void reservation_ended(const lock::Change& change, const state::Command& command);
 
   // The model after the command.
   void check_effect(const state::Command& command);
+  void check_forced(const state::RevokeLeases& revoke);
+  void forget_runs(const state::ForgetRuns& forget);
   void check_downgraded(const lock::Downgrade& downgrade);
   void check_whole(const std::string& name, const Lock& lock);
   void check_served(const std::string& name, const Lock& lock, const state::Machine& machine);
 
   Verdict& verdict_;
   LockModel model_;
-  std::set<std::pair<std::string, std::string>> runs_;
+  std::map<std::pair<std::string, std::string>, Run> runs_;  // by lock and name
   std::set<Token> freed_;
   Token last_token_;
   // Of the command that is being checked.

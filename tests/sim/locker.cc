@@ -117,6 +117,11 @@ void Locker::draw_terms() {
   } else {
     wish_.lock = "job";
     wish_.terms.once = "run" + std::to_string(attempts_ / 2 + random_.below(2));
+    if (world_.has_cleanup && random_.chance(60)) {
+      // A run with a fixed name is requested again after its record has expired.
+      if (random_.chance(50)) wish_.terms.once = "periodic";
+      wish_.terms.keep = milliseconds(random_.between(1000, 1300));
+    }
     if (random_.chance(30)) wish_.also = {"table0"};
   }
   world_.after(milliseconds(random_.between(1, 400)), [this] { meddle(); });

@@ -26,6 +26,7 @@ Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
       operators_word_(verdict),
       health_(schedule, verdict),
       locks_(verdict),
+      revocations_(verdict),
       catalog_(verdict),
       sessions_(verdict, catalog_),
       rights_(std::make_unique<RightsChecker>(verdict)) {}
@@ -129,6 +130,7 @@ void Oracle::apply(const raft::Entry& entry) {
   if (const auto* transaction = std::get_if<state::Transaction>(&command->operation))
     ran.branches = branches_of(*transaction, versions_.at(ran.before), machine_.locks());
   rights_->before(*command, machine_);
+  revocations_.before(*command, machine_);
   state::Applied applied = machine_.apply(entry.index, entry.payload);
   rights_->after(*command, applied, machine_);
   if (is_too_early && !applied.events.empty())
@@ -139,6 +141,8 @@ void Oracle::apply(const raft::Entry& entry) {
     Lease& lease = leases_[revoke->lease];
     if (!machine_.leases().is_live(revoke->lease)) lease.over = std::min(lease.over, schedule_.now());
   }
+  for (const LeaseId id : revocations_.after(*command, applied, machine_))
+    leases_[id].over = std::min(leases_[id].over, schedule_.now());
   check_once(*command, applied);
   check_condition(*command, applied);
   const OrderChecker::Order order = order_.check(*command, applied, machine_);
@@ -216,7 +220,7 @@ void Oracle::check_expiry(const std::vector<LeaseId>& leases) {
     if (!machine_.leases().is_live(id)) continue;
     Lease& lease = leases_[id];
     lease.expired = schedule_.now();
-    lease.over = lease.expired;
+    lease.over = std::min(lease.over, lease.expired);
     if (lease.safe_until > lease.expired) {
       verdict_.fail(Invariant::kLeaseLowerBound,
                     "lease " + std::to_string(id.value()) + " expired before its time");

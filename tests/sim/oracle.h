@@ -19,6 +19,7 @@
 #include "tests/sim/lock_checker.h"
 #include "tests/sim/operators_word.h"
 #include "tests/sim/order_checker.h"
+#include "tests/sim/revocation_checker.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/verdict.h"
 #include "tests/sim/versions.h"
@@ -116,7 +117,7 @@ class Oracle {
   struct Lease {
     Instant safe_until;
     Instant expired = kNever;
-    Instant over = kNever;  ///< expired, revoked, or invalidated as a session of the catalog
+    Instant over = kNever;  ///< expired, revoked, stopped by force, or invalidated as a catalog session
   };
   struct Belief {
     std::string lock;
@@ -154,6 +155,7 @@ class Oracle {
   HealthChecker health_;
   bool checks_health_ = true;
   LockChecker locks_;
+  RevocationChecker revocations_;
   CatalogChecker catalog_;
   SessionChecker sessions_;
   std::unique_ptr<RightsChecker> rights_;

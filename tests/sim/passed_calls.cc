@@ -28,6 +28,7 @@ class PassedCalls::Call final : public Waiting {
       options.caller = std::make_shared<const rpc::Caller>(
           rpc::Caller{caller->address, caller->user, caller->names, caller->connection, caller->token_hash,
                       Index(), caller->lasts, caller->proven});
+      options.caller->proven_at = caller->proven_at;
     }
     auto answered = lifetime_.guard([this, options](Result<rpc::Answer> answer) {
       if (is_connected())

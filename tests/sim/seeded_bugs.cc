@@ -148,6 +148,13 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"release_ends_the_minimum_hold", "a release frees the lock before its minimum hold time is over", 200},
       {"lost_lease_ends_the_minimum_hold", "the minimum hold time ends with the holder's lease", 200},
       {"permit_ignores_smaller_numbers", "a permit is granted beyond the number that a holder named", 200},
+      // cleanup and quotas
+      {"bulk_revoke_takes_a_lease_in_use", "a bulk revocation ends a lease that holds something", 200},
+      {"forced_revoke_allows_renewals", "the leader keeps renewing a lease that was revoked by force", 200},
+      {"forced_revoke_unlocks_nothing", "the client of a stopped lease can free its locks early", 200},
+      {"forgetting_ignores_the_age", "a recent run is forgotten together with the old runs", 1500},
+      {"quota_rejects_a_retry", "a quota rejects the retry of a write that was applied", 1500},
+      {"run_ignores_its_retention", "a run stays recorded for 30 days, whatever its request said", 1500},
       // the catalog and its sessions
       {"last_instance_is_unlisted", "an unreachable instance is unlisted while no other instance passes", 50,
        kFirstCatalogSeed},
@@ -160,6 +167,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"acquire_ignores_the_lock_delay", "a key is acquired during its lock delay", 50, kFirstCatalogSeed},
       {"put_releases_the_key", "a plain put takes a key away from its holder", 50, kFirstCatalogSeed},
       // auth
+      {"revoked_token_keeps_its_watch", "a watch receives changes after its token was revoked", 1500},
       {"token_outlives_its_user", "a user that was removed goes on with its token", 200},
       // rpc
       {"follower_reads_by_a_stale_role", "a follower judges a read by the rights from before it caught up",

@@ -11,6 +11,7 @@
 #include "tests/sim/catalog/names.h"
 #include "tests/sim/catalog/session_client.h"
 #include "tests/sim/checked_instance.h"
+#include "tests/sim/cleaner.h"
 #include "tests/sim/clients/client_world.h"
 #include "tests/sim/past_reader.h"
 #include "tests/sim/service_owner.h"
@@ -121,7 +122,8 @@ void World::make_actors() {
                         options_.large_values,
                         options_.session_window,
                         options_.compacting_clients,
-                        options_.careless_clients};
+                        options_.careless_clients,
+                        options_.has_cleanup};
   };
   for (int i = 0; i < options_.writers; ++i) {
     actors_.push_back(std::make_unique<Writer>(surroundings(), random_.fork(), i));
@@ -158,6 +160,7 @@ void World::make_actors() {
   for (int i = 0; i < options_.session_clients; ++i) {
     actors_.push_back(std::make_unique<SessionClient>(surroundings(), random_.fork(), i));
   }
+  if (options_.has_cleanup) actors_.push_back(std::make_unique<Cleaner>(surroundings(), random_.fork()));
   if (options_.users == 0) return;
   const Surroundings of_users = surroundings();
   for (auto& actor : make_users(of_users, random_.fork(), options_.users))

@@ -64,6 +64,8 @@ struct WorldOptions {
   bool is_survivor = false;      ///< what its last member has, committed or not; else a backup
   bool mistaken_backup = false;  ///< one founder begins with another one at first
   bool careless_clients = false;
+  /// An operator revokes leases and tokens, forgets runs and sets quotas. Some runs have a short retention.
+  bool has_cleanup = false;
   Drill drill = Drill::kNone;  ///< replaces the random faults
   ClientDrill client_drill = ClientDrill::kNone;
 };

@@ -187,6 +187,20 @@ void draw_nesting(std::uint64_t seed, WorldOptions& options) {
   options.upgrade_after = options.trouble / 2;
 }
 
+/// Some worlds have an operator who cleans up. Most of them have runs or users too.
+void draw_cleanup(std::uint64_t seed, WorldOptions& options) {
+  Random random(seed ^ 0xc1ea2c1ea2);  // a separate generator leaves the other worlds unchanged
+  if (!random.chance(15)) return;
+  options.has_cleanup = true;
+  if (options.lockers_with_modes.empty() && options.checked_instances == 0)
+    options.lockers_with_modes.assign(random.between(3, 4), Locker::Kind::kRuns);
+  if (options.users == 0 && random.chance(25)) options.users = 2;
+  // A backup may need the newest level.
+  if (options.upgrade_after || options.old_cluster != 0 || !random.chance(20)) return;
+  options.node.feature_level = state::level::kCleanup - 1;
+  options.upgrade_after = options.trouble / 3;
+}
+
 /// A world with a catalog has fewer other clients, so that its time goes to the catalog.
 void draw_catalog(std::uint64_t seed, WorldOptions& options) {
   if (seed < kFirstCatalogSeed || seed > kLastCatalogSeed) return;
@@ -256,6 +270,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_lock_modes(seed, options);
   draw_checks(seed, options);
   draw_nesting(seed, options);
+  draw_cleanup(seed, options);
   draw_catalog(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   options.disk.tears = options.voters > 1 && random.chance(25);

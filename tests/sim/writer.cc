@@ -10,6 +10,12 @@ namespace {
 
 constexpr Duration kTotal = std::chrono::seconds(4);
 
+void check_quota_rejection(Verdict& verdict, const state::Reply& reply, bool was_applied) {
+  if (reply || reply.error().reason != Reason::kQuotaExceeded) return;
+  verdict.count(Figure::kQuotaExceeded);
+  if (was_applied) verdict.fail(Invariant::kHonestOutcome, "a quota rejects the retry of an applied write");
+}
+
 }  // namespace
 
 Writer::Writer(Surroundings surroundings, Random random, int number)
@@ -54,8 +60,15 @@ void Writer::run(state::Operation operation, bool names_lease,
   session::Repeat repeat = random_.chance(10) ? session::Repeat::kNever : session::Repeat::kStamped;
   caller_.call<state::ReplyBody>(
       {repeat, kTotal, names_lease},
-      [operation = std::move(operation)](const Attempt& attempt, Callback<void(state::Reply)> answered) {
-        attempt.node.propose(operation, attempt.stamp, attempt.timeout, std::move(answered));
+      [&verdict = world_.verdict, operation = std::move(operation)](const Attempt& attempt,
+                                                                    Callback<void(state::Reply)> answered) {
+        const bool was_applied = attempt.node.machine().remembers(attempt.stamp);
+        attempt.node.propose(
+            operation, attempt.stamp, attempt.timeout,
+            [&verdict, was_applied, answered = std::move(answered)](state::Reply reply) mutable {
+              check_quota_rejection(verdict, reply, was_applied);
+              answered(std::move(reply));
+            });
       },
       [this, floor, done = std::move(done)](const state::Reply& reply) {
         const auto* written = reply ? std::get_if<state::Done>(&*reply) : nullptr;

@@ -132,12 +132,14 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           AskToResign{"a/l", Token(1), ""},
                                           lock::Downgrade{"a/l", LeaseId(999), Token(1)},
                                           RevokeToken{"ana", "0123456789abcdef"},
+                                          RevokeToken{"ana", "0123456789abcdef", true},
                                           registration_of("a/web", "1"),
                                           key_edit(KeyEdit::Verb::kSet, "a/k"),
                                           key_edit(KeyEdit::Verb::kGetTree, "a/"),
                                           Transaction{{}, {PutStep{"a/k", {}, {}}}, {}}};
-  const std::vector<Operation> of_users = {GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)},
-                                           EndToken{"none"}, kCreateSession, EditKeys{}};
+  const std::vector<Operation> of_users = {
+      GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)}, EndToken{"none"}, kCreateSession, EditKeys{},
+      RevokeLeases{{LeaseId(999)}}};
   const std::vector<Operation> of_administrators = {EndLeases{},
                                                     TimeOutWaiters{},
                                                     ExpireChecks{},
@@ -152,6 +154,10 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                                     BeginRestored{1},
                                                     Change{kAddRole, "c"},
                                                     lock::Unlock{"a/l", {}},
+                                                    ForgetRuns{"a/"},
+                                                    RevokeLeases{{LeaseId(999)}, true},
+                                                    SetQuota{"a", {{right("write", "keys:a/")}, 1000}},
+                                                    RemoveQuota{"a"},
                                                     AddToken{"t", "ana", milliseconds(1000)}};
   std::set<std::size_t> kinds;
   const auto check = [&](const std::vector<Operation>& operations, bool ana_may, bool bob_may) {
@@ -333,6 +339,66 @@ TEST_CASE_METHOD(Teams, "only the owner and administrators may use an empty leas
   CHECK(may_renew("root", {lease}));
   CHECK(as(GENERATE("ana", "root"), RevokeLease{lease}) == kDone);
   CHECK(as("eve", RevokeLease{ownerless}) == kDone);
+}
+
+TEST_CASE_METHOD(EnabledTeams,
+                 "a bulk revocation is denied as a whole if it lists another user's empty lease") {
+  const LeaseId anas = lease_of("ana");
+  const LeaseId amys = lease_of("amy");
+  CHECK(as("ana", RevokeLeases{{anas, amys}}) == kDenied);
+  CHECK(as("ana", RevokeLeases{{anas}, true}) == kDenied);
+  CHECK(machine.leases().all().size() == 2);
+  CHECK(as("ana", RevokeLeases{{anas}}) == kDone);
+  CHECK(as("root", RevokeLeases{{anas, amys}}) == kDone);
+  CHECK(machine.leases().all().empty());
+}
+
+TEST_CASE_METHOD(EnabledTeams, "the administrator of a range of locks forgets only the runs in that range") {
+  change({{kGrantRights, "a", {}, {right("administer", "locks:a/")}}});
+  CHECK(as("ana", ForgetRuns{"a/"}) == kDone);
+  for (const char* prefix : {"", "a", "b/"}) CHECK(as("ana", ForgetRuns{prefix}) == kDenied);
+}
+
+TEST_CASE("from level 12, revocations and logouts are recorded and raise the revision of the users") {
+  const std::uint16_t cluster_level = GENERATE(level::kClocks, level::kRevocations);
+  Teams teams(cluster_level);
+  teams.change({{kEnable}});
+  teams.log_in("ana");
+  const auth::AuthTable& table = teams.machine.auth();
+  const std::uint64_t valid_at = table.revision();
+  const std::string id = auth::token_id("login of ana");
+  std::uint64_t changes = 0;
+  SECTION("a logout") { REQUIRE(teams.as("ana", EndToken{"login of ana"}) == kDone); }
+  SECTION("one token") { REQUIRE(teams.as("ana", RevokeToken{"ana", id}) == kDone); }
+  SECTION("all tokens") {
+    teams.change({{kEndTokens, "ana"}});
+    changes = 1;
+  }
+  const bool records = cluster_level == level::kRevocations;
+  CHECK(table.revision() == valid_at + changes + (records ? 1 : 0));
+  const auth::Revocations* const revocations = table.revocations().find(teams.id("ana"));
+  CHECK((revocations != nullptr && revocations->covers(id, valid_at)) == records);
+  teams.change({{kRemoveUser, "ana"}});
+  CHECK(table.revocations().all().empty());
+}
+
+TEST_CASE_METHOD(EnabledTeams, "a token that has ended is covered only after an explicit revocation") {
+  const LeaseId login = log_in("ana");
+  const std::uint64_t valid_at = machine.auth().revision();
+  const std::string token = auth::token_id("login of ana");
+  SECTION("by expiry") { apply(EndLeases{{login}}); }
+  SECTION("by a new password") { change({{kSetPassword, "ana", {}, {}, "new"}}); }
+  CHECK(as("root", RevokeToken{"ana", token}) == "not_granted");
+  CHECK(as("root", RevokeToken{"eve", token, true}) == "user_not_found");
+  CHECK(machine.auth().revocations().all().empty());
+  REQUIRE(as("root", RevokeToken{"ana", token, true}) == kDone);
+
+  CheckpointDisk disk;
+  take_checkpoint(machine, disk, 100, [] {});
+  Machine loaded;
+  disk.load_into(loaded);
+  check_equal(loaded, machine);
+  CHECK(loaded.auth().revocations().all().at(id("ana")).covers(token, valid_at));
 }
 
 TEST_CASE("below level 10 any user may revoke an empty lease, and keys record no user") {

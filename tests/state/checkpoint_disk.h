@@ -64,6 +64,7 @@ struct CheckpointDisk {
 
 inline void check_equal(const auth::AuthTable& a, const auth::AuthTable& b) {
   CHECK((a.mode() == b.mode() && a.revision() == b.revision() && a.roles() == b.roles()));
+  CHECK(a.revocations().all() == b.revocations().all());
   CHECK(std::equal(a.users().begin(), a.users().end(), b.users().begin(), b.users().end(),
                    [](const auto& x, const auto& y) {
                      return x.first == y.first && x.second.name == y.second.name &&
@@ -108,6 +109,9 @@ inline void check_equal(const catalog::CatalogTable& a, const catalog::CatalogTa
 inline void check_equal(const Machine& a, const Machine& b) {
   check_equal(a.auth(), b.auth());
   check_equal(a.catalog(), b.catalog());
+  REQUIRE(a.tables().quotas.all() == b.tables().quotas.all());
+  for (const auto& [name, quota] : a.tables().quotas.all())
+    CHECK(used_bytes(a.tables(), quota) == used_bytes(b.tables(), quota));
   CHECK(a.tables().lock_delays.rows().all() == b.tables().lock_delays.rows().all());
   CHECK(a.tables().timeline.rows().events.all() == b.tables().timeline.rows().events.all());
   CHECK(a.tables().timeline.rows().gaps.all() == b.tables().timeline.rows().gaps.all());

@@ -107,7 +107,11 @@ std::vector<Operation> one_of_each() {
           full_session(),
           full_key_edit(),
           CorrectWallTime{WallTime(7)},
-          RecordCluster{"n1", {{MemberId(1), {"n1", true}}}, "alice", 1 << 20}};
+          RecordCluster{"n1", {{MemberId(1), {"n1", true}}}, "alice", 1 << 20},
+          SetQuota{"shop", {{{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 1 << 20, true}},
+          RemoveQuota{"shop"},
+          RevokeLeases{{LeaseId(4), LeaseId(9)}, true},
+          ForgetRuns{"shop/", milliseconds(77)}};
 }
 
 std::string hex(std::string_view bytes) {
@@ -199,6 +203,28 @@ TEST_CASE("the operations of Consul's API keep their fields, and need the catalo
   CHECK((edit.index == Revision(8) && edit.session == LeaseId(4)));
 }
 
+TEST_CASE("the operations for quotas and cleanup keep their fields, and need feature level 12") {
+  const auto round_trip = []<typename Given>(const Given& operation) {
+    const Blob bytes = encode(Command{{}, {}, operation}).value();
+    CHECK(decode(bytes, level::kCleanup - 1).error().code == Errc::kNotEnabled);
+    return std::get<Given>(decode(bytes).value().operation);
+  };
+  const Quota quota{{{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 1 << 20, true};
+  const SetQuota set = round_trip(SetQuota{"shop", quota});
+  CHECK((set.name == "shop" && set.quota == quota));
+  CHECK(round_trip(RemoveQuota{"shop"}).name == "shop");
+  const RevokeLeases revoke = round_trip(RevokeLeases{{LeaseId(4), LeaseId(9)}, true});
+  CHECK((revoke.leases == std::vector{LeaseId(4), LeaseId(9)} && revoke.force));
+  const ForgetRuns forget = round_trip(ForgetRuns{"shop/", milliseconds(77)});
+  CHECK((forget.prefix == "shop/" && forget.older_than == milliseconds(77)));
+  const RevokeToken token = round_trip(RevokeToken{"ana", "0123456789abcdef", true});
+  CHECK((token.user == "ana" && token.id == "0123456789abcdef" && token.may_have_ended));
+  lock::Acquire acquire = full_acquire();
+  acquire.terms = {.once = "nightly", .at_least = milliseconds(5), .keep = milliseconds(2000)};
+  acquire.sequence = GENERATE(0U, 3U);
+  CHECK(round_trip(acquire).terms == acquire.terms);
+}
+
 TEST_CASE("a command says who asks: a member, a client who is not logged in, or a user") {
   const auto round_trip = [](std::optional<Author> author) {
     return decode(encode(Command{{}, {}, CompareStates{}, {}, std::move(author)}).value()).value().author;
@@ -261,6 +287,8 @@ TEST_CASE("what the machine could not hold is refused when it is decoded") {
   CHECK(refused(ChangeCatalog{catalog::Register{{"a/b"}}}));
   CHECK(refused(ChangeCatalog{catalog::ReportTtl{{"n1", "check"}, static_cast<registry::Health>(3)}}));
   CHECK(refused(CreateSession{}));
+  CHECK(refused(SetQuota{"shop", {std::vector<Right>(kMaxQuotaScopes + 1), 1}}));
+  CHECK(refused(RevokeLeases{std::vector<LeaseId>(RevokeLeases::kMaxLeases + 1)}));
   CHECK(refused(EditKeys{{{static_cast<KeyEdit::Verb>(13), "k"}}}));
 }
 

@@ -56,6 +56,34 @@ MemoryUse recount(const Tables& tables) {
   return use;
 }
 
+std::uint64_t recount_scope(const Tables& tables, const Right& scope) {
+  std::uint64_t sum = 0;
+  const auto add = [&](Right::Kind kind, std::string_view name, std::size_t bytes) {
+    if (kind == scope.kind && name >= scope.begin && (scope.end.empty() || name < scope.end)) sum += bytes;
+  };
+  for (const auto& [key, row] : tables.config.all())
+    add(Right::Kind::kKeys, key, config::memory_bytes(row.now));
+  for (const auto& [key, instance] : tables.registry.all())
+    add(Right::Kind::kServices, key.first, registry::memory_bytes(key.first, instance));
+  for (const auto& [name, one] : tables.locks.all())
+    add(Right::Kind::kLocks, name, lock::memory_bytes(name, one));
+  for (const auto& [key, run] : tables.locks.runs().all())
+    add(Right::Kind::kLocks, key.first, lock::memory_bytes(key, run));
+  return sum;
+}
+
+/// Returns: the memory in the scopes of all quotas.
+std::uint64_t require_exact_quotas(const Tables& tables) {
+  std::uint64_t total = 0;
+  for (const auto& [name, quota] : tables.quotas.all()) {
+    std::uint64_t bytes = 0;
+    for (const Right& scope : quota.scopes) bytes += recount_scope(tables, scope);
+    REQUIRE(used_bytes(tables, quota) == bytes);
+    total += bytes;
+  }
+  return total;
+}
+
 void require_exact_count(const Machine& machine) {
   REQUIRE(memory_use(machine.tables()) == recount(machine.tables()));
 }
@@ -71,10 +99,11 @@ void check_restart(const CheckpointDisk& disk) {
     for (const config::PastChange& change : changes.value()) loaded.load_change(change);
   }
   require_exact_count(loaded);
+  require_exact_quotas(loaded.tables());
 }
 
 TEST_CASE("the running totals of memory equal a recount, also after loading a checkpoint") {
-  std::array<std::uint64_t, 8> seen{};
+  std::array<std::uint64_t, 9> seen{};
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     INFO("seed " << seed);
     ClusterOfOne cluster;
@@ -88,8 +117,9 @@ TEST_CASE("the running totals of memory equal a recount, also after loading a ch
       machine.trim_changes(3);
       require_exact_count(machine);
       const MemoryUse use = memory_use(machine.tables());
-      const std::array parts{use.keys,         use.history, use.services, use.locks,
-                             use.lock_records, use.leases,  use.sessions, use.auth};
+      const std::array parts{use.keys,     use.history,      use.services,
+                             use.locks,    use.lock_records, use.leases,
+                             use.sessions, use.auth,         require_exact_quotas(machine.tables())};
       std::transform(parts.begin(), parts.end(), seen.begin(), seen.begin(), std::plus());
       if (i % 100 != 0) continue;
       // Only two rows are brought up to date, so loading has to replay the history.

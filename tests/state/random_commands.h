@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <limits>
 #include <string>
@@ -84,6 +85,8 @@ class RandomCommands {
     while (random_.chance(30)) wish.also.push_back(any_text("lock-"));
     if (random_.chance(30)) wish.terms.delay = milliseconds(any_number(400) >> 1);
     if (random_.chance(20)) wish.terms.once = any_text("run-");
+    if (!wish.terms.once.empty() && random_.chance(40))
+      wish.terms.keep = milliseconds(1000 + (any_number(4000) >> 2));
     if (random_.chance(30)) wish.terms.around = {any_lease(), any_lease()};
     if (random_.chance(30)) wish.terms.inside = {any_lease(), any_lease()};
     if (random_.chance(20)) wish.terms.at_least = milliseconds(any_number(400) >> 1);
@@ -181,7 +184,8 @@ class RandomCommands {
   Operation any_change_of_users() {
     using Action = auth::Change::Action;
     if (random_.chance(5)) return EndToken{any_text("token-") + "00000000"};
-    if (random_.chance(5)) return RevokeToken{any_user(), auth::token_id(any_text("token-") + "00000000")};
+    if (random_.chance(5))
+      return RevokeToken{any_user(), auth::token_id(any_text("token-") + "00000000"), random_.chance(50)};
     if (random_.chance(5)) return ReplacePassword{any_user(), "hash", random_.chance(80) ? "hash" : "other"};
     if (random_.chance(15))
       return AddToken{any_text("token-") + "00000000", any_user(), milliseconds(any_number(10'000) >> 1),
@@ -201,9 +205,27 @@ class RandomCommands {
     }
     return change;
   }
+  SetQuota any_quota() {
+    SetQuota set{any_text("quota-"), {{}, 1 + any_number(10'000), random_.chance(20)}};
+    for (std::uint64_t i = random_.between(1, 2); i > 0; --i) {
+      constexpr std::array kPrefixes{"key-", "service-", "lock-"};  // by Right::Kind
+      const std::uint64_t kind = random_.below(kPrefixes.size());
+      const std::string prefix = random_.chance(40) ? "" : any_text(kPrefixes.at(kind));
+      set.quota.scopes.push_back(
+          {static_cast<Right::Kind>(kind), Right::kWrite, prefix, end_of_prefix(prefix)});
+    }
+    return set;
+  }
+  Operation any_cleanup() {
+    if (random_.chance(35)) return any_quota();
+    if (random_.chance(25)) return RemoveQuota{any_text("quota-")};
+    if (random_.chance(40)) return ForgetRuns{any_text("lock-"), milliseconds(any_number(2000) >> 1)};
+    return RevokeLeases{{any_lease(), any_lease()}, random_.chance(40)};
+  }
   Operation any_operation(const Machine& machine) {
     if (random_.chance(machine.feature_level() >= level::kCatalog ? 20 : 1))
       return RandomCatalogOperations(random_, machine, absurd_).next();
+    if (random_.chance(machine.feature_level() >= level::kCleanup ? 4 : 1)) return any_cleanup();
     if (random_.chance(6)) return any_change_of_users();
     if (random_.chance(5)) return any_change_of_health(machine);
     switch (random_.below(18)) {

@@ -79,6 +79,13 @@ struct Distort {
     if (random.chance(10)) edit.edits.front().verb = static_cast<KeyEdit::Verb>(random.below(256));
     if (random.chance(10)) edit.edits.front().key = std::string(random.below(2 * limits::kMaxKeyBytes), 'x');
   }
+  void operator()(SetQuota& set) {
+    if (random.chance(10)) set.quota.scopes.front().kind = static_cast<Right::Kind>(random.below(256));
+    if (random.chance(10)) set.quota.scopes.resize(random.below(2 * kMaxQuotaScopes));
+  }
+  void operator()(RevokeLeases& revoke) {
+    if (random.chance(20)) revoke.leases.resize(random.below(2 * RevokeLeases::kMaxLeases));
+  }
   void operator()(auto&) {}
 };
 

@@ -83,8 +83,10 @@ class CheckedWatch final : public rpc::Watch::Listener, public std::enable_share
  private:
   Index applied() const { return member_.node()->machine().applied(); }
 
-  /// A certificate stands for whom it does now; a token for whom it stood, also after its end.
+  /// A certificate stands for whom it does now; a token for whom it stood, also after its end, unless
+  /// the token was revoked.
   static bool may_go_on(const RightsChecker& rights, const Subject& subject, Span span) {
+    if (rights.is_revoked(subject.shown, span.first) && rights.is_enforced(span)) return false;
     const bool has_token = !subject.shown.token_hash.empty();
     const Span proven = has_token ? Span{subject.opened.first, span.last} : span;
     return rights.may_pass(rights.identify(subject.shown, proven), subject.needs, span);
@@ -99,6 +101,7 @@ class CheckedWatch final : public rpc::Watch::Listener, public std::enable_share
         world.verdict.fail(Invariant::kRights, "a watch is served without the right" + when);
       return;
     }
+    if (rights.is_revoked(subject.shown, index)) return world.verdict.count(Figure::kWatchRevoked);
     world.verdict.count(Figure::kWatchDenied);
     const auto users =
         rights.identify(subject.shown, subject.shown.token_hash.empty() ? now : subject.opened);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "auth/token_id.h"
 #include "tests/sim/auth/plain_secrets.h"
 
 namespace holdfast::sim {
@@ -50,6 +51,7 @@ void RightsChecker::begin_with(const state::Machine& machine) {
   for (const auto& [hash, token] : table.tokens()) {
     if (token.lease) verdict_.fail(Invariant::kRights, "a backup has a login");
     rights.tokens[hash] = {token.user, {}};
+    token_users_[hash] = token.user;
   }
   for (const auto& [name, lock] : machine.locks().all()) {
     for (const auto& [ticket, waiter] : lock.queue.waiters())
@@ -77,6 +79,8 @@ void RightsChecker::after(const state::Command& command, const state::Applied& a
   Rights rights = newest();
   if (applied.fresh && applied.reply) take_effect(command, *applied.reply, rights);
   if (rights.changes != newest().changes) check_claims(rights, machine);
+  if (applied.fresh && applied.reply && machine.feature_level() >= state::level::kRevocations)
+    follow_revocations(command.operation, machine.applied(), rights);
   follow_leases(rights, machine);
   if (rights != newest()) history_[machine.applied()] = std::move(rights);
 }
@@ -113,13 +117,36 @@ void RightsChecker::take_effect(const state::Command& command, const state::Repl
       return verdict_.fail(Invariant::kRights,
                            add->user + " gets a token, but is gone or has a new password");
     rights.tokens[add->hash] = {user->first, granted ? granted->lease : LeaseId()};
+    token_users_[add->hash] = user->first;
   } else if (const auto* const end = std::get_if<state::EndToken>(&operation)) {
     rights.tokens.erase(end->hash);
+  } else if (const auto* const revoke = std::get_if<state::RevokeToken>(&operation)) {
+    std::erase_if(rights.tokens, [&, user = rights.id_of(revoke->user)](const auto& token) {
+      return token.second.first == user && auth::token_id(token.first) == revoke->id;
+    });
   } else if (const auto* const acquire = std::get_if<lock::Acquire>(&operation)) {
     const Claim claim{acquire->lock, acquire->lease, acquire->attempt};
     if (!waited_.contains(claim)) claimants_[claim] = command.author->user;
   } else if (granted) {
     rights.leases[granted->lease] = {rights.mode == auth::Mode::kOff ? UserId() : command.author->user};
+  }
+}
+
+/// A revocation also covers tokens that have ended, and counts as a change. Requires: the command succeeded.
+void RightsChecker::follow_revocations(const state::Operation& operation, Index index, Rights& rights) {
+  const auto revoke_tokens = [&](UserId user, const std::string& id) {
+    ++rights.changes;
+    for (const auto& [hash, owner] : token_users_) {
+      if (owner == user && (id.empty() || auth::token_id(hash) == id)) revoked_at_.try_emplace(hash, index);
+    }
+  };
+  if (const auto* const change = std::get_if<auth::Change>(&operation)) {
+    if (change->action == auth::Change::Action::kEndTokens) revoke_tokens(rights.id_of(change->name), "");
+  } else if (const auto* const revoke = std::get_if<state::RevokeToken>(&operation)) {
+    revoke_tokens(rights.id_of(revoke->user), revoke->id);
+  } else if (const auto* const end = std::get_if<state::EndToken>(&operation)) {
+    if (newest().tokens.contains(end->hash))
+      revoke_tokens(token_users_.at(end->hash), auth::token_id(end->hash));
   }
 }
 
@@ -170,6 +197,15 @@ bool RightsChecker::may_refuse(const Users& users, const Credentials& shown, con
       return is_asked && !rights.allows(user, needs);
     });
   });
+}
+
+bool RightsChecker::is_revoked(const Credentials& shown, Index index) const {
+  const auto found = revoked_at_.find(shown.token_hash);
+  return found != revoked_at_.end() && found->second <= index;
+}
+
+bool RightsChecker::is_enforced(Span span) const {
+  return !ever(span, [](const Rights& rights) { return rights.mode != auth::Mode::kOn; });
 }
 
 bool RightsChecker::had_password(const std::string& name, const std::string& password, bool is_right,

@@ -38,6 +38,10 @@ class RightsChecker {
   /// Whether there is a moment at which one of them was to be let pass, or to be refused.
   bool may_pass(const Users& users, const Needs& needs, Span span) const;
   bool may_refuse(const Users& users, const Credentials& shown, const Needs& needs, Span span) const;
+  /// Whether an explicit revocation covers the token at that index, from feature level 12 on.
+  bool is_revoked(const Credentials& shown, Index index) const;
+  /// Whether authentication was on during the whole span.
+  bool is_enforced(Span span) const;
   /// Whether there is a moment at which the password was that user's, or (`is_right` false) was not.
   bool had_password(const std::string& name, const std::string& password, bool is_right, Span span) const;
 
@@ -47,12 +51,15 @@ class RightsChecker {
   static std::set<Claim> waiters_of(const state::Machine& machine);
   void check_decision(const state::Command& command, const state::Applied& applied, Index index);
   void take_effect(const state::Command& command, const state::ReplyBody& reply, Rights& rights);
+  void follow_revocations(const state::Operation& operation, Index index, Rights& rights);
   void check_claims(const Rights& rights, const state::Machine& machine);
   template <typename Condition>
   bool ever(Span span, const Condition& holds) const;
 
   Verdict& verdict_;
   std::map<Index, Rights> history_{{Index(), Rights()}};  // from each index on
+  std::map<std::string, UserId> token_users_;             // by hash, also of the tokens that have ended
+  std::map<std::string, Index> revoked_at_;               // by hash
   std::map<Claim, UserId> claimants_;
   std::set<Claim> waited_;  // before the command that is being applied
 };

@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "auth/token_id.h"
 #include "base/limits.h"
 #include "tests/sim/auth/checked_calls.h"
 #include "tests/sim/auth/plain_secrets.h"
@@ -91,6 +92,7 @@ class Client : public Actor {
 
  protected:
   virtual void act(const Rights& now) = 0;
+  bool is_finishing() const { return finishing_; }
 
   std::shared_ptr<const rpc::Caller> connect(const std::string& host, std::string common_name,
                                              std::vector<std::string> names) {
@@ -118,6 +120,7 @@ class Administrator final : public Client {
   void act(const Rights& now) override {
     set_up(now);
     if (now.mode != auth::Mode::kOff || random_.chance(30)) disturb(now);
+    if (world_.has_cleanup && random_.chance(15)) revoke_token(now);
   }
 
   /// Also brings back, after a while, what was taken away.
@@ -176,6 +179,16 @@ class Administrator final : public Client {
                [this, user](const Answered& answer) {
                  if (answer) shared_->issued[user] = std::get<rpc::IssuedToken>(*answer).text;
                });
+  }
+
+  /// The token may end before the request is sent.
+  void revoke_token(const Rights& now) {
+    if (now.tokens.empty()) return;
+    const auto& [hash, token] = any_of(random_, now.tokens);
+    const state::RevokeToken revoke{now.users.at(token.first).name, auth::token_id(hash), random_.chance(70)};
+    world_.after(milliseconds(random_.below(300)), [this, revoke] {
+      if (!is_finishing()) calls_.ask({revoke, needs_of(revoke), connection_});
+    });
   }
 
   /// No world lasts as long as a login, so the leader is made to end one early.

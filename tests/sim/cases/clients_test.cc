@@ -20,6 +20,8 @@ TEST_CASE("the client protocol survives late duplicates, slow links, restores an
     INFO("figure " << name_of(static_cast<Figure>(i)));
     CHECK(figures[i] >= kWorlds / 200 * 5);
   }
+  for (const Figure figure : {Figure::kLeaseRevoked, Figure::kLeaseStopped})
+    CHECK(figures[static_cast<std::size_t>(figure)] >= kWorlds / 200 * 5);
 }
 
 }  // namespace

@@ -12,7 +12,13 @@ namespace {
 
 using Verb = state::KeyEdit::Verb;
 
-std::vector<LeaseId> leases_ended_by(const state::Operation& operation) {
+std::vector<LeaseId> leases_ended_by(const state::Operation& operation, const state::Machine& machine) {
+  // The RevocationChecker decides which leases a bulk revocation may end.
+  if (const auto* const bulk = std::get_if<state::RevokeLeases>(&operation)) {
+    std::vector<LeaseId> ended = bulk->leases;
+    std::erase_if(ended, [&machine](LeaseId id) { return machine.leases().is_live(id); });
+    return ended;
+  }
   if (const auto* const revoke = std::get_if<state::RevokeLease>(&operation)) return {revoke->lease};
   if (const auto* const expiry = std::get_if<state::EndLeases>(&operation)) return expiry->leases;
   return {};
@@ -59,7 +65,7 @@ std::vector<LeaseId> SessionChecker::check(const state::Command& command, const 
     std::erase_if(keys_, [&machine](const auto& row) {
       return row.second.lease && !machine.leases().is_live(row.second.lease);
     });
-    for (const LeaseId id : leases_ended_by(command.operation)) end(id);
+    for (const LeaseId id : leases_ended_by(command.operation, machine)) end(id);
     for (const auto& [id, session] : sessions_) {
       if (!has_its_checks(session) || removes_node(command.operation, session.node)) invalid.push_back(id);
     }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/cleaner.h"
 #include "tests/sim/world.h"
 
 namespace holdfast::sim {
@@ -47,6 +48,7 @@ WorldOptions draw_client_world(std::uint64_t seed) {
                     .older_copy = 0,
                     .empty_disks = 0};
   if (random.chance(30)) options.node.feature_level = kOlderLevel;
+  options.has_cleanup = random.chance(25);
   return options;
 }
 
@@ -102,6 +104,8 @@ void ClientWorld::run_faults() {
   has_faults_ = true;
   const Duration trouble = cluster_->options_.trouble;
   cluster_->faults_.begin();
+  if (cluster_->options_.has_cleanup)
+    revoke_leases(lines_.emplace_back(stage_, random_.fork(), cluster_->draw_drift(), false));
   for (Line& line : lines_) line.faults = draw_line_faults();
   change_a_line();
   if (random_.chance(60)) upgrade_members(*cluster_, trouble / 3);
@@ -121,6 +125,16 @@ void ClientWorld::change_a_line() {
     if (!breaks) faults = draw_line_faults();
     faults.drops_requests |= breaks;
     change_a_line();
+  });
+}
+
+/// An operator's requests, whose lists of leases are stale.
+void ClientWorld::revoke_leases(Line& line) {
+  const state::RevokeLeases revoke = draw_bulk_revocation(random_, stage_.oracle->machine());
+  line.after(milliseconds(random_.between(20, 600)), [this, &line, revoke] {
+    if (is_healed_) return;
+    line.attempt(revoke, [](const Result<rpc::Answer>&) {});
+    revoke_leases(line);
   });
 }
 
@@ -222,6 +236,8 @@ void ClientWorld::heal_and_check() {
   for (InstanceClient& instance : instances_) instance.settle();
   for (LockClient& locker : lockers_) locker.stop_giving_up();
   run_for(Line::kLatestCopy + 2 * ttl_);
+  // The latest copy of a forced revocation may stop a lease that has a whole TTL left.
+  if (cluster_->options_.has_cleanup) run_for(2 * ttl_);
   has_faults_ = false;
   check_health();
   check_progress(stage_.oracle->machine().feature_level() >= kJudgedClaimsLevel);

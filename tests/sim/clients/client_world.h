@@ -35,6 +35,7 @@ class ClientWorld {
   void make_clients();
   void run_faults();
   void change_a_line();
+  void revoke_leases(Line& line);
   LineFaults draw_line_faults();
   void upgrade_members(World& cluster, Duration after);
   void restore(Index backup_index);
