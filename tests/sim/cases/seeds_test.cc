@@ -28,8 +28,9 @@ TEST_CASE("no seed breaks a promise") {
   for (std::size_t i = 0; i < kFirstCatalogFigure; ++i) {
     const auto figure = static_cast<Figure>(i);
     INFO("figure " << name_of(figure));
-    const std::uint64_t least =
-        figure == Figure::kLoneCopy ? 1 : 10;  // it takes a cluster that grew from one
+    // A lone copy needs a cluster that grew from one member. The records of most runs are forgotten before
+    // they expire.
+    const std::uint64_t least = figure == Figure::kLoneCopy || figure == Figure::kRunRepeated ? 1 : 10;
     CHECK(figures[i] >= kSeeds / 600 * least);
   }
 }
