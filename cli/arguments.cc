@@ -1,9 +1,9 @@
 #include "cli/arguments.h"
 
 #include <charconv>
-#include <cmath>
 #include <utility>
 
+#include "base/sizes.h"
 #include "base/text.h"
 
 namespace holdfast::cli {
@@ -30,21 +30,7 @@ std::uint64_t read_number(const std::string& name, const std::string& text) {
 }
 
 std::uint64_t read_size(const std::string& name, const std::string& text) {
-  constexpr std::pair<std::string_view, double> kUnits[] = {{"", 1},        {"k", 1e3},     {"m", 1e6},
-                                                            {"g", 1e9},     {"t", 1e12},    {"ki", 0x1p10},
-                                                            {"mi", 0x1p20}, {"gi", 0x1p30}, {"ti", 0x1p40}};
-  const std::string digits = text.substr(0, text.find_first_not_of("0123456789."));
-  std::string unit = CLI::detail::to_lower(text.substr(digits.size()));
-  if (unit.starts_with(' ')) unit.erase(0, 1);
-  if (unit.ends_with('b')) unit.pop_back();
-  double number = 0;
-  const auto [rest, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  const bool is_number = error == std::errc() && rest == digits.data() + digits.size() &&
-                         (!unit.empty() || digits.find('.') == std::string::npos);
-  for (const auto& [suffix, factor] : kUnits) {
-    const double bytes = std::round(number * factor);
-    if (is_number && unit == suffix && bytes > 0 && bytes <= 0x1p60) return static_cast<std::uint64_t>(bytes);
-  }
+  if (const std::uint64_t size = parse_size(text).value_or(0); size > 0) return size;
   refuse_word(name, text, "a size greater than zero, such as 20MiB, 1.5Gi or 10GB");
 }
 

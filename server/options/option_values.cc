@@ -1,13 +1,13 @@
 #include "server/options/option_values.h"
 
 #include <charconv>
-#include <cmath>
 #include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/letter_case.h"
 #include "base/member_name.h"
+#include "base/sizes.h"
 #include "base/text.h"
 #include "server/listening.h"
 #include "server/options/automatic_options.h"
@@ -29,7 +29,6 @@ constexpr milliseconds kLeast{10};
 // Thousands of watches may want it so often.
 constexpr milliseconds kLeastWatchProgress{100};
 // More than any disk holds.
-constexpr std::uint64_t kMostBytes = std::uint64_t{1} << 60;
 
 Applied apply_endpoint(const std::string& text, Endpoint& out) {
   auto endpoint = parse_pasted_endpoint(text);
@@ -463,22 +462,7 @@ Result<milliseconds> parse_duration(const std::string& text) {
 }
 
 Result<std::uint64_t> parse_size(const std::string& text) {
-  constexpr std::pair<std::string_view, std::uint64_t> kUnits[] = {
-      {"", 1},         {"k", 1'000},    {"m", 1'000'000}, {"g", 1'000'000'000}, {"t", 1'000'000'000'000},
-      {"ki", 1 << 10}, {"mi", 1 << 20}, {"gi", 1 << 30},  {"ti", 1ull << 40}};
-  const std::string_view digits = std::string_view(text).substr(0, text.find_first_not_of("0123456789."));
-  std::string unit = lower_case(text.substr(digits.size()));
-  if (unit.starts_with(' ')) unit.erase(0, 1);
-  if (unit.ends_with('b')) unit.pop_back();
-  long double number = 0;  // exact up to kMostBytes
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
-  const bool is_number = error == std::errc() && end == digits.end();
-  for (const auto& [name, factor] : kUnits) {
-    if (!is_number || unit != name || (factor == 1 && digits.find('.') != std::string_view::npos)) continue;
-    const long double bytes = std::round(number * static_cast<long double>(factor));
-    // Zero turns a limit off, so it must not result from rounding.
-    if (bytes <= kMostBytes && (bytes > 0 || number == 0)) return static_cast<std::uint64_t>(bytes);
-  }
+  if (const auto size = holdfast::parse_size(text)) return *size;
   return fail(Errc::kInvalidArgument,
               "invalid size \"" + abbreviated(text) +
                   "\"; use bytes or a number with a unit, for example 512MiB, 1.5Gi or 10GB");
