@@ -20,11 +20,19 @@ bool overlap(const Right& one, const Right& other) {
 
 std::string text_of_scope(const Right& scope) { return scope_text(scope.kind, scope.begin, scope.end); }
 
-/// `AnyTables`: Tables, or const Tables. Runs have a second meter with the same ranges as the locks.
+/// `AnyTables`: Tables, or const Tables.
 template <typename AnyTables>
 auto& meter_of(AnyTables& tables, Right::Kind kind) {
   if (kind == Right::Kind::kKeys) return tables.config.meter();
   return kind == Right::Kind::kServices ? tables.registry.meter() : tables.locks.meter();
+}
+
+/// Consul's records and the runs have their own meters, with the same ranges as the services and the locks.
+/// Returns: null for keys.
+template <typename AnyTables>
+auto* second_meter_of(AnyTables& tables, Right::Kind kind) {
+  auto* const meter = kind == Right::Kind::kServices ? &tables.catalog.meter() : &tables.locks.runs().meter();
+  return kind == Right::Kind::kKeys ? nullptr : meter;
 }
 
 /// For a table whose keys are pairs that start with the name.
@@ -55,21 +63,31 @@ std::size_t scan_scope(const Tables& tables, const Right& scope) {
   return bytes;
 }
 
+std::size_t scan_second_meter(const Tables& tables, const Right& scope) {
+  if (scope.kind == Right::Kind::kLocks) {
+    return sum_by_name(tables.locks.runs().all(), scope,
+                       [](const auto& key, const auto& run) { return lock::memory_bytes(key, run); });
+  }
+  std::size_t bytes = 0;
+  for (const auto& [key, service] : tables.catalog.rows().services.all()) {
+    if (service->name >= scope.begin && is_before_end(service->name, scope))
+      bytes += tables.catalog.service_bytes(key);
+  }
+  return bytes;
+}
+
 void track_scopes(Tables& tables, const std::string& name, const Quota& quota) {
   for (const Right& scope : quota.scopes) {
     meter_of(tables, scope.kind).track(scope.begin, {scope.end, name, scan_scope(tables, scope)});
-    if (scope.kind != Right::Kind::kLocks) continue;
-    lock::Runs& runs = tables.locks.runs();
-    const std::size_t bytes = sum_by_name(
-        runs.all(), scope, [](const auto& key, const auto& run) { return lock::memory_bytes(key, run); });
-    runs.meter().track(scope.begin, {scope.end, name, bytes});
+    if (MemoryMeter* const second = second_meter_of(tables, scope.kind))
+      second->track(scope.begin, {scope.end, name, scan_second_meter(tables, scope)});
   }
 }
 
 void untrack_scopes(Tables& tables, const Quota& quota) {
   for (const Right& scope : quota.scopes) {
     meter_of(tables, scope.kind).untrack(scope.begin);
-    if (scope.kind == Right::Kind::kLocks) tables.locks.runs().meter().untrack(scope.begin);
+    if (MemoryMeter* const second = second_meter_of(tables, scope.kind)) second->untrack(scope.begin);
   }
 }
 
@@ -97,6 +115,8 @@ Result<void> check_quota(const Quota& quota) {
   for (auto scope = quota.scopes.begin(); scope != quota.scopes.end(); ++scope) {
     if (scope->kind >= Right::Kind::kCluster)
       return fail(Errc::kInvalidArgument, "the scope of a quota must consist of keys, services or locks");
+    if (!is_before_end(scope->begin, *scope))
+      return fail(Errc::kInvalidArgument, "the end of a scope must be after its start");
     if (auto valid = check_right(*scope); !valid) return valid;
     for (auto earlier = quota.scopes.begin(); earlier != scope; ++earlier) {
       if (!overlap(*earlier, *scope)) continue;
@@ -149,7 +169,8 @@ std::uint64_t used_bytes(const Tables& tables, const Quota& quota) {
   std::uint64_t bytes = 0;
   for (const Right& scope : quota.scopes) {
     bytes += meter_of(tables, scope.kind).find(scope.begin)->bytes;
-    if (scope.kind == Right::Kind::kLocks) bytes += tables.locks.runs().meter().find(scope.begin)->bytes;
+    if (const MemoryMeter* const second = second_meter_of(tables, scope.kind))
+      bytes += second->find(scope.begin)->bytes;
   }
   return bytes;
 }

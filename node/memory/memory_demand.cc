@@ -124,10 +124,17 @@ class DemandEstimator {
       const auto old = tables_.catalog.service({node, service.id});
       if (old) priority = MemoryPriority::kClaim;
       bytes += 2 * added_bytes(old, service);  // the registry has a second copy
-      charge({Right::Kind::kServices, service.name, added_bytes(old, service), true});
+      charge({Right::Kind::kServices, service.name, 2 * added_bytes(old, service), true});
     }
-    for (const catalog::Check& check : request.checks)
-      bytes += added_bytes(tables_.catalog.check({node, check.id}), check);
+    for (const catalog::Check& check : request.checks) {
+      const std::size_t added = added_bytes(tables_.catalog.check({node, check.id}), check);
+      bytes += added;
+      const auto stored =
+          tables_.catalog.service(tables_.catalog.stored_service_key({node, check.service_id}));
+      const bool is_of_request = !request.service.empty() && request.service.front().id == check.service_id;
+      if (const catalog::Service* const service = is_of_request ? &request.service.front() : stored.get())
+        charge({Right::Kind::kServices, service->name, added, true});
+    }
     return growth(priority, 0, bytes);
   }
 

@@ -190,6 +190,14 @@ Revision CatalogTable::index(Topic topic, std::string_view name) const {
   return found != nullptr ? *found : Revision();
 }
 
+std::size_t CatalogTable::service_bytes(const Key& key) const {
+  const Shared<Service> found = service(key);
+  if (!found) return 0;
+  std::size_t bytes = catalog::memory_bytes(*found);
+  for (const Shared<Check>& check : checks_of(key)) bytes += catalog::memory_bytes(*check);
+  return bytes;
+}
+
 std::size_t CatalogTable::pending() const {
   return rows_.nodes.pending() + rows_.services.pending() + rows_.checks.pending() +
          rows_.sessions.pending() + rows_.indexes.pending();
@@ -220,7 +228,7 @@ void CatalogTable::set_fails_open(const std::string& name, bool fails_open) {
 }
 
 void CatalogTable::track(const Key& key, const Service& service, bool is_added) {
-  account(catalog::memory_bytes(service), is_added);
+  account(&service, catalog::memory_bytes(service), is_added);
   set_member(services_by_id_, {service.id, service.address, service.port, key.first}, is_added);
   for (const std::string& other : service.other_nodes)
     set_member(shared_services_, {{other, service.id}, key.first}, is_added);
@@ -233,8 +241,9 @@ void CatalogTable::track(const Key& key, const Service& service, bool is_added) 
 }
 
 void CatalogTable::track(const Key& key, const Check& check, bool is_added) {
-  account(catalog::memory_bytes(check), is_added);
   const Key owner(key.first, check.service_id);
+  const Shared<Service> checked = service(owner);
+  account(checked.get(), catalog::memory_bytes(check), is_added);
   set_member(checks_by_service_, {owner, key.second}, is_added);
   set_member(checks_by_id_, {key.second, key.first}, is_added);
   if (check.status != Health::kCritical) {
@@ -242,7 +251,6 @@ void CatalogTable::track(const Key& key, const Check& check, bool is_added) {
     if (check.kind == Check::Kind::kTtl) set_member(deadlines_, {expiry, Due::kTtlExpiry, key}, is_added);
     return;
   }
-  const Shared<Service> checked = service(owner);
   if (!checked || checked->unlisted_since || check.kind == Check::Kind::kManual) return;
   if (check.deregister_after > milliseconds(0)) {
     set_member(deadlines_, {time_after(check.critical_since, check.deregister_after), Due::kUnlisting, key},

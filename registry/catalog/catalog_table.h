@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/memory_meter.h"
 #include "base/tracked_table.h"
 #include "registry/catalog/records.h"
 
@@ -89,6 +90,11 @@ class CatalogTable {
   bool rebuild();
   std::size_t pending() const;
   std::size_t memory_bytes() const { return memory_bytes_; }
+  /// The memory of a service with its checks. Zero if there is no such service.
+  std::size_t service_bytes(const Key& key) const;
+  /// Measures the services and their checks by the service's name.
+  const MemoryMeter& meter() const { return meter_; }
+  MemoryMeter& meter() { return meter_; }
   /// Counts the changes of checks on this member, including those that take no revision. Not replicated.
   std::uint64_t check_changes() const { return check_changes_; }
 
@@ -106,6 +112,10 @@ class CatalogTable {
   void account(std::size_t bytes, bool is_added) {
     is_added ? memory_bytes_ += bytes : memory_bytes_ -= bytes;
   }
+  void account(const Service* service, std::size_t bytes, bool is_added) {
+    account(bytes, is_added);
+    if (service != nullptr) is_added ? meter_.add(service->name, bytes) : meter_.remove(service->name, bytes);
+  }
   /// Keeps deadlines_ in step with a change of the service's Failing.
   void change_failing(const std::string& name, const auto& change);
 
@@ -119,6 +129,7 @@ class CatalogTable {
   std::map<std::string, Failing, std::less<>> failing_;
   std::set<Deadline> deadlines_;  // includes the first unreachable instance of each service that passes
   std::size_t memory_bytes_ = 0;
+  MemoryMeter meter_;
   std::uint64_t check_changes_ = 0;
 };
 

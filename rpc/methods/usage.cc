@@ -47,8 +47,11 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
     scan(
         machine.registry().all(), next_instance_,
         [&](const registry::InstanceKey& key) { return has_prefix(key.first); },
-        [this](const auto& key, const auto& instance) {
-          services_.add(key.first, 1, registry::memory_bytes(key.first, instance));
+        [&](const auto& key, const auto& instance) {
+          const bool is_consuls = machine.tables().catalog.service_of(key.first, key.second) != nullptr;
+          const std::size_t records =
+              is_consuls ? machine.tables().catalog.service_bytes(catalog::service_key(key.second)) : 0;
+          services_.add(key.first, 1, registry::memory_bytes(key.first, instance) + records);
         });
     scan(machine.locks().all(), next_lock_, has_prefix,
          [this](const std::string& name, const lock::Lock& lock) { add_lock(name, lock); });
