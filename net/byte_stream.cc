@@ -24,6 +24,7 @@ constexpr std::size_t kLargestIdleRead = 4 * limits::kKiB;
 constexpr std::chrono::seconds kTrimInterval{1};
 // Written at once; then others have their turn.
 constexpr std::size_t kMaxBytesPerTurn = 512 * limits::kKiB;
+constexpr milliseconds kHurriedCloseTime{20};
 
 }  // namespace
 
@@ -46,6 +47,7 @@ class ByteStream::State : public std::enable_shared_from_this<State> {
     end_wanted_ = true;
     write_soon();
   }
+  void hurry_close() { is_hurried_ = true; }
   void abandon();
 
   Socket socket_;
@@ -80,6 +82,7 @@ class ByteStream::State : public std::enable_shared_from_this<State> {
   bool is_writing_ = false;    // an operation is in flight
   bool is_write_due_ = false;  // at the end of a turn
   bool end_wanted_ = false;
+  bool is_hurried_ = false;
   bool end_sent_ = false;
 };
 
@@ -213,7 +216,9 @@ void ByteStream::State::abandon() {
   socket_.cancel();
   OutgoingQueue rest;
   rest.add(std::string_view(outgoing_).substr(sent_));
-  close_gracefully(std::move(socket_), std::move(rest));
+  CloseLimits limits;
+  if (is_hurried_) limits.after_sending = kHurriedCloseTime;
+  close_gracefully(std::move(socket_), std::move(rest), limits);
 }
 
 ByteStream::ByteStream(Socket socket, Handler& handler)
@@ -226,6 +231,7 @@ void ByteStream::write_soon() { state_->write_soon(); }
 void ByteStream::set_reading(bool reads) { state_->set_reading(reads); }
 std::size_t ByteStream::unsent() const { return state_->unsent(); }
 void ByteStream::end() { state_->end(); }
+void ByteStream::hurry_close() { state_->hurry_close(); }
 bool ByteStream::was_refused() const { return state_->socket_.was_refused(); }
 const BufferAccounts& ByteStream::accounts() const { return state_->socket_.accounts(); }
 const Endpoint& ByteStream::local() const { return state_->socket_.local(); }

@@ -47,6 +47,8 @@ class ByteStream {
   std::size_t unsent() const;
   /// Once fill() has nothing more to write, the peer is told that nothing more comes.
   void end();
+  /// After end() and the destructor, the socket stays open only briefly for a peer that does not close it.
+  void hurry_close();
 
   /// Socket::was_refused()
   bool was_refused() const;

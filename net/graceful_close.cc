@@ -18,13 +18,19 @@ class GracefulClose : public std::enable_shared_from_this<GracefulClose> {
         deadline_(socket_.get_executor()) {}
 
   void start() {
-    deadline_.expires_after(limits_.duration);
-    deadline_.async_wait([self = shared_from_this()](asio::error_code) { self->socket_.close(); });
+    close_after(limits_.duration);
     write();
     read();
   }
 
  private:
+  void close_after(milliseconds time) {
+    deadline_.expires_after(time);
+    deadline_.async_wait([self = shared_from_this()](asio::error_code error) {
+      if (!error) self->socket_.close();
+    });
+  }
+
   void write() {
     asio::error_code error;
     while (!queue_.empty() && !error) {
@@ -41,7 +47,8 @@ class GracefulClose : public std::enable_shared_from_this<GracefulClose> {
     if (error) return close();
     socket_.shutdown_send();
     sent_ = true;
-    if (peer_ended_) close();
+    if (peer_ended_) return close();
+    if (limits_.after_sending < limits_.duration) close_after(limits_.after_sending);
   }
 
   void read() {

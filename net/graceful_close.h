@@ -12,6 +12,7 @@ namespace holdfast::net {
 struct CloseLimits {
   milliseconds duration{5000};                    ///< then the connection is closed in any case
   std::size_t dropped_bytes = 64 * limits::kMiB;  ///< beyond these nothing more is read
+  milliseconds after_sending{5000};  ///< how long the peer may keep its side open after the last byte
 };
 
 /// Closes a connection so that what was sent last arrives, in the background: sends what is queued, ends the

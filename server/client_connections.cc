@@ -17,6 +17,9 @@ constexpr int kMaxPeriodsInReserve = 3;
 
 // A client's next request on a closed connection has an unknown outcome, so a connection in steady use stays.
 constexpr milliseconds kMinIdleTime{1000};
+// A small account must not give way only because a large account's leaked connections are still new.
+constexpr milliseconds kMinIdleTimeOfSmallAccount{30'000};
+constexpr std::size_t kSmallAccountDivisor = 10;
 
 }  // namespace
 
@@ -102,11 +105,18 @@ std::map<const rpc::Account*, std::size_t> ClientConnections::close_idle(std::si
     Instant since;
     Number number;
   };
+  std::size_t largest = 0;
+  for (const auto& [number, visit] : visits_) {
+    if (visit.record && visit.record->client() != nullptr)
+      largest = std::max(largest, visit.record->client()->account->held.connections);
+  }
   std::vector<Idle> idle;
   for (auto& [number, visit] : visits_) {
     if (!visit.connection || visit.record->client() == nullptr) continue;
     rpc::ConnectionRecord& record = *visit.record;
-    if (record.settle() || now - record.last_request < kMinIdleTime || record.dependents.exist(now) ||
+    const bool is_small = record.client()->account->held.connections < largest / kSmallAccountDivisor;
+    const Duration required = is_small ? kMinIdleTimeOfSmallAccount : kMinIdleTime;
+    if (record.settle() || now - record.last_request < required || record.dependents.exist(now) ||
         visit.connection->has_open_requests())
       continue;
     idle.push_back({record.client()->account.get(), record.last_request, number});

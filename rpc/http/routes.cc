@@ -113,4 +113,6 @@ bool Routes::is_message_stream(std::string_view path) const { return takes_strea
 
 bool Routes::allows_keep_alive() const { return context_.overload.may_keep(caller_->link.get()); }
 
+bool Routes::is_short_of_connections() const { return context_.overload.excess_connections() > 0; }
+
 }  // namespace holdfast::rpc::http

@@ -26,6 +26,7 @@ class Routes final : public Service {
                                std::string_view message) const override;
   bool is_message_stream(std::string_view path) const override;
   bool allows_keep_alive() const override;
+  bool is_short_of_connections() const override;
 
  private:
   std::shared_ptr<const Caller> caller_of(const HttpRequest& request) const;

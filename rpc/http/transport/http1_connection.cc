@@ -164,6 +164,8 @@ void Http1Connection::close() {
   if (state_ == State::kClosed) return;
   enter(State::kClosed);
   exchange_ = nullptr;
+  // A client that leaks connections does not close a rejected connection either.
+  if (service_->is_short_of_connections()) stream_.hurry_close();
   stream_.finish([this] { report_closed(); });
 }
 

@@ -57,6 +57,7 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   /// Discards the input and ends the output. After `done`, the stream can be destroyed without losing output.
   /// `done` itself must not destroy the stream.
   void finish(Callback<void()> done);
+  void hurry_close() { stream_.hurry_close(); }
 
   /// The bytes read so far are charged as a partly received request until this is called.
   void release_request();

@@ -42,6 +42,7 @@ class Service {
   virtual bool is_message_stream(std::string_view path) const = 0;
   /// If false, an HTTP/1.1 connection closes after the response that is starting.
   virtual bool allows_keep_alive() const = 0;
+  virtual bool is_short_of_connections() const = 0;
 };
 
 }  // namespace holdfast::rpc::http
