@@ -27,13 +27,11 @@ class FairOrder {
 
   /// Creates the entry if it is missing. The reference is valid until forget_idle().
   Entry& at(std::uint64_t id) {
-    Entry& entry = entries_[id];
-    entry.id = id;
-    return entry;
-  }
-  const Entry* find(std::uint64_t id) const {
-    const auto found = entries_.find(id);
-    return found == entries_.end() ? nullptr : &found->second;
+    if (last_ == nullptr || last_->id != id) {
+      last_ = &entries_[id];
+      last_->id = id;
+    }
+    return *last_;
   }
 
   /// The queue's next task has this cost, which is not zero.
@@ -75,6 +73,7 @@ class FairOrder {
   /// queue.
   void forget_idle() {
     if (entries_.size() < 2 * turns_.size() + kMinKept) return;
+    last_ = nullptr;
     std::erase_if(entries_, [this](const auto& one) {
       return one.second.cost == 0 && (turns_.empty() || one.second.start <= clock_);
     });
@@ -112,6 +111,7 @@ class FairOrder {
   }
 
   std::unordered_map<std::uint64_t, Entry> entries_;
+  Entry* last_ = nullptr;  // the result of at(), because the requests of a connection arrive in batches
   std::set<Turn> turns_;
   std::uint64_t clock_ = 0;
   std::uint64_t undivided_ = 0;  // work that has not advanced the clock yet

@@ -37,12 +37,6 @@ void FairTaskQueue::resume() {
   executor_.post(lifetime_.guard([this] { run(); }));
 }
 
-bool FairTaskQueue::has_tasks(const Owner& owner) const {
-  const auto* const account = accounts_.find(owner.account);
-  const auto* const connection = account != nullptr ? account->queue.find(owner.connection) : nullptr;
-  return connection != nullptr && !connection->queue.tasks.empty();
-}
-
 std::size_t FairTaskQueue::owners() const {
   std::size_t count = 0;
   for (const auto& [id, account] : accounts_.entries()) count += account.queue.entries().size();

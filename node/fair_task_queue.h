@@ -54,7 +54,6 @@ class FairTaskQueue {
 
   bool is_running() const { return is_running_; }
   bool empty() const { return accounts_.empty(); }
-  bool has_tasks(const Owner& owner) const;
   /// The number of owners that have tasks, or were served recently.
   std::size_t owners() const;
 

@@ -33,12 +33,12 @@ void Call::start() {
   routing_.start(metrics_.started() + options_.timeout);
   if (context_.audit != nullptr) audit_.open(options_);
   identity_.start(context_.gate, options_, request_, routing_.route());
-  if (!options_.caller) return begin();
-  count_request(context_.accounts, metrics_.started(), options_, request_);
+  const bool is_sample =
+      options_.caller && count_request(context_.accounts, metrics_.started(), options_, request_);
   begin();
   // The fair queue times its own tasks.
-  if (!context_.answers.is_running())
-    options_.caller->charged.client->total.loop_time += context_.loop.now() - metrics_.started();
+  if (is_sample && !context_.answers.is_running())
+    count_start(context_.accounts, options_, context_.loop.now() - metrics_.started());
 }
 
 void Call::begin() {
@@ -211,7 +211,9 @@ void Call::wait_for_change(const Wait& wait, Answer&& answer) {
   auto wake =
       guard([this] { context_.answers.add(options_.share(), kCostOfPage, guard([this] { read_again(); })); });
   if (next == AfterRead::kReadAgain) return wake();
-  auto ticket = context_.parked.await_change(ReadSubject(request_).get(), wait.after, left, std::move(wake));
+  auto is_revoked = [this] { return options_.caller && context_.gate.is_revoked(*options_.caller); };
+  auto ticket = context_.parked.await_change(ReadSubject(request_).get(), wait.after, left, std::move(wake),
+                                             is_revoked);
   work_ =
       hold_parked_read(std::move(ticket), context_.gate.warn_list(), identity_.user(), options_, request_);
 }

@@ -39,10 +39,10 @@ class Proposer {
   void propose(Proposal&& proposal, Duration within, Pending&& pending, Then then) {
     if (!pending.is_wanted()) return;
     const std::size_t bytes = kEntryBytes + pending.route().content_bytes;
-    const node::FairTaskQueue::Owner connection = pending.options().connection();
-    if (admission_.try_admit(connection, bytes, pending.route().has(Route::kRelease)))
+    if (admission_.try_admit(pending.options().connection(), bytes, pending.route().has(Route::kRelease)))
       return submit<Reply>(proposal, bytes, within, pending, then);
-    admission_.wait(connection, bytes,
+    const node::FairTaskQueue::Owner owner = pending.options().share();
+    admission_.wait(owner, bytes,
                     [this, proposal = std::move(proposal), bytes, deadline = loop_.now() + within,
                      pending = std::move(pending), then]() mutable {
                       if (!pending.is_wanted()) return admission_.cancel(bytes);

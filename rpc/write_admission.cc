@@ -11,7 +11,10 @@ WriteAdmission::WriteAdmission(Loop& loop, std::function<node::WritePace()> pace
       waiting_(loop, 1, [this](std::size_t bytes) { return has_room(bytes); }) {}
 
 void WriteAdmission::wait(node::FairTaskQueue::Owner owner, std::size_t bytes, Callback<void()> write) {
-  waiting_.add(owner, bytes, [this, bytes, write = std::move(write)]() mutable {
+  Queued& queued = queued_.try_emplace(owner.connection, Queued{owner}).first->second;
+  ++queued.writes;
+  waiting_.add(queued.owner, bytes, [this, &queued, bytes, write = std::move(write)]() mutable {
+    if (--queued.writes == 0) queued_.erase(std::uint64_t{queued.owner.connection});
     admit(bytes);
     passed_ = 0;
     write();

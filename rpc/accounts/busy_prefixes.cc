@@ -8,8 +8,12 @@ namespace {
 
 constexpr std::size_t kMaxPrefixes = 1024;
 constexpr std::size_t kMaxPrefixBytes = 128;
-constexpr std::uint64_t kExactSamples = 128;
-constexpr std::uint64_t kSampleWeight = 64;
+
+/// The samples of a window get rarer, so that both low and high rates are estimated well.
+std::uint64_t weight_of_sample(std::uint64_t earlier_samples) {
+  constexpr std::uint64_t kSamplesPerStep = 128;
+  return earlier_samples < kSamplesPerStep ? 1 : earlier_samples < 2 * kSamplesPerStep ? 8 : 64;
+}
 
 }  // namespace
 
@@ -23,7 +27,7 @@ std::string_view prefix_of_name(std::string_view name) {
 
 /// The gaps are random, so that the samples do not follow a client's periodic pattern.
 bool BusyPrefixes::plan_sample() {
-  until_sample_ = ++samples_ < kExactSamples ? 1 : 1 + random_.next() % (2 * kSampleWeight - 1);
+  until_sample_ = 1 + random_.next() % (2 * weight_of_sample(++samples_) - 1);
   return true;
 }
 
@@ -35,8 +39,10 @@ void BusyPrefixes::add(Key key) {
     std::erase_if(counts_,
                   [mean = sum / kMaxPrefixes](const auto& one) { return one.second.recent() <= mean; });
   }
-  counts_[std::move(key)].current += samples_ <= kExactSamples ? 1 : kSampleWeight;
+  counts_[std::move(key)].current += weight();
 }
+
+std::uint64_t BusyPrefixes::weight() const { return weight_of_sample(samples_ - 1); }
 
 void BusyPrefixes::start_window() {
   std::erase_if(counts_, [](const auto& one) { return one.second.current == 0; });

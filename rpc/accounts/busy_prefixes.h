@@ -37,6 +37,8 @@ class BusyPrefixes {
   bool is_sampled() { return --until_sample_ == 0 && plan_sample(); }
   /// `key.prefix` is a complete name, which is shortened to its prefix.
   void add(Key key);
+  /// The number of requests that the newest sample stands for.
+  std::uint64_t weight() const;
   void start_window();
 
   const std::map<Key, Count>& counts() const { return counts_; }

@@ -49,6 +49,8 @@ class Gate {
   /// The same for a call, which renews the login. Keepalives, and the reads of a stream or a wait, outlast
   /// their token. A write needs a valid token.
   UserId identify(const CallOptions& options, const Request& request);
+  /// Whether the caller's token has ended, and an explicit revocation covers it.
+  bool is_revoked(const Caller& caller) const;
   /// Errors: kNotLoggedIn, kInvalidToken, kPermissionDenied.
   Result<void> check(const Caller& caller, UserId user, const Request& request);
   /// The same for an open watch, which the warn list tracks separately. The watch outlasts its token, unless
@@ -82,8 +84,6 @@ class Gate {
   };
 
   bool is_valid(const LocalLogin& login) const;
-  /// Whether the caller's token has ended, and an explicit revocation covers it.
-  bool is_revoked(const Caller& caller) const;
   std::string hash_of(std::string_view token) const;
   void renew(LeaseId login);
   void renew_held();

@@ -49,14 +49,16 @@ struct ParkedCalls::Parked {
   List* list;
   const List::iterator place;
   Callback<void()> on_wake;
+  Callback<bool()> is_revoked;
   node::ChangeTracker::Id subscription = 0;
   std::unique_ptr<Loop::Timer> limit;
 };
 
 ParkedCalls::Ticket ParkedCalls::await_change(const node::Subject& subject, Revision after, Duration limit,
-                                              Callback<void()> wake) {
+                                              Callback<void()> wake, Callback<bool()> is_revoked) {
   monitor_.start();
   auto parked = std::make_shared<Parked>(node_.changes(), for_change_, std::move(wake));
+  parked->is_revoked = std::move(is_revoked);
   // The tracker collects its callbacks before it runs them, and an earlier callback may end this call.
   const auto wake_if_parked = [weak = std::weak_ptr(parked)] {
     if (const auto alive = weak.lock()) alive->wake();
@@ -89,6 +91,19 @@ void ParkedCalls::wake_all(List& calls) {
 void ParkedCalls::update(bool is_stale) {
   if (!std::exchange(was_stale_, is_stale) && is_stale) wake_all(for_change_);
   if (!for_endpoints_.empty()) update_endpoints();
+  wake_revoked();
+}
+
+void ParkedCalls::wake_revoked() {
+  const auth::AuthTable& users = node_.machine().auth();
+  if (std::exchange(users_revision_, users.revision()) == users.revision() ||
+      users.revocations().all().empty())
+    return;
+  // These calls only add a task when they wake, so no other call leaves the list.
+  for (auto next = for_change_.begin(); next != for_change_.end();) {
+    Parked& call = **next++;
+    if (call.is_revoked && call.is_revoked()) call.wake();
+  }
 }
 
 void ParkedCalls::update_endpoints() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <list>
 #include <memory>
 #include <string>
@@ -30,9 +31,10 @@ class ParkedCalls {
 
   /// Runs `wake` once: when the subject changes above revision `after`, when `limit` has passed, or when this
   /// member loses its leader, falls behind or stops. Thousands of calls can wake together, so `wake` should
-  /// only add a task to the fair queue. Requires: !is_stopping().
+  /// only add a task to the fair queue. It also runs if `is_revoked` returns true after a change of the
+  /// users. Requires: !is_stopping().
   [[nodiscard]] Ticket await_change(const node::Subject& subject, Revision after, Duration limit,
-                                    Callback<void()> wake);
+                                    Callback<void()> wake, Callback<bool()> is_revoked = {});
   /// Runs `wake` once: when endpoints() changes, or when this member stops. Requires: !is_stopping().
   [[nodiscard]] Ticket await_endpoints(Callback<void()> wake);
 
@@ -40,8 +42,8 @@ class ParkedCalls {
   /// without a leader, because a removed or partitioned member would direct clients to former members.
   const std::vector<std::string>& endpoints();
 
-  /// ClusterMonitor calls this for the two conditions that produce no events: the freshness and the
-  /// endpoints.
+  /// ClusterMonitor calls this for the conditions that produce no events: the freshness, the endpoints and
+  /// the revocations.
   void update(bool is_stale);
   bool empty() const { return for_change_.empty() && for_endpoints_.empty(); }
 
@@ -55,6 +57,7 @@ class ParkedCalls {
 
   static void wake_all(List& calls);
   void update_endpoints();
+  void wake_revoked();
 
   Loop& loop_;
   node::Node& node_;
@@ -62,7 +65,8 @@ class ParkedCalls {
   List for_change_;
   List for_endpoints_;
   std::vector<std::string> endpoints_;
-  bool was_stale_ = false;  // at the last update
+  std::uint64_t users_revision_ = 0;  // at the last update
+  bool was_stale_ = false;            // at the last update
   bool is_stopping_ = false;
 };
 

@@ -39,18 +39,27 @@ void count_renewal(const Caller& caller, Instant now, const KeptAlive& kept) {
 
 }  // namespace
 
-void count_request(Accounts& accounts, Instant now, const CallOptions& options, const Request& request) {
+bool count_request(Accounts& accounts, Instant now, const CallOptions& options, const Request& request) {
   const Caller& caller = *options.caller;
   ClientRecord& client = accounts.identify(caller);
   accounts.note_request(*client.account, now);
-  if (options.protocol == Protocol::kPeer) return;
+  const bool is_sample = accounts.prefixes().is_sampled();
+  if (options.protocol == Protocol::kPeer) return is_sample;
   if (!std::holds_alternative<LogIn>(request)) ++client.total.requests;
   if (caller.link) caller.link->last_request = now;
   if (TokenRecord* const token = caller.charged.token.get()) {
     token->first_used = std::min(token->first_used, now);
     token->last_used = now;
   }
-  if (accounts.prefixes().is_sampled()) sample_prefix(accounts.prefixes(), *client.account, request);
+  if (is_sample) sample_prefix(accounts.prefixes(), *client.account, request);
+  return is_sample;
+}
+
+void count_start(const Accounts& accounts, const CallOptions& options, Duration time) {
+  // A longer sample has probably been interrupted, so it does not stand for the other calls.
+  constexpr Duration kMaxTypicalTime = std::chrono::microseconds(200);
+  const auto others = static_cast<Duration::rep>(accounts.prefixes().weight() - 1);
+  options.caller->charged.client->total.loop_time += time + others * std::min(time, kMaxTypicalTime);
 }
 
 void count_grant(Accounts& accounts, const CallOptions& options, const Answer& answer) {

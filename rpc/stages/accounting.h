@@ -7,7 +7,11 @@
 /// time and its leases count here. All functions require a call with a caller.
 namespace holdfast::rpc {
 
-void count_request(Accounts& accounts, Instant now, const CallOptions& options, const Request& request);
+/// Returns: true if the call is a sample. Only samples are timed, because reading the clock is expensive.
+bool count_request(Accounts& accounts, Instant now, const CallOptions& options, const Request& request);
+
+/// For the newest sample, which took `time` to start.
+void count_start(const Accounts& accounts, const CallOptions& options, Duration time);
 
 /// For the result of a method that ran on this member.
 void count_grant(Accounts& accounts, const CallOptions& options, const Answer& answer);

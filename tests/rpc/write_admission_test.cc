@@ -1,6 +1,7 @@
 #include "rpc/write_admission.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "node/checkpoint/checkpoint_pace.h"
@@ -43,6 +44,24 @@ TEST_CASE("a small write is next, however much others have sent before it") {
     writes.done(kLarge);
     loop.run();
   }
+}
+
+TEST_CASE("accounts share the log, and a connection that changes its account keeps its order") {
+  node::FakeLoop loop;
+  test::ManualLoop timers(loop);
+  WriteAdmission writes(timers, no_limit);
+  for (int i = 0; i < 4; ++i) admit(writes, 1, kLarge, [] {});
+  std::string order;
+  for (std::uint64_t connection = 10; connection < 20; ++connection)
+    writes.wait({connection, 1}, kLarge, [&order] { order += '.'; });
+  writes.wait({20, 1}, kLarge, [&order] { order += 'a'; });
+  writes.wait({20, 2}, kLarge, [&order] { order += 'b'; });
+  writes.wait({21, 3}, kLarge, [&order] { order += 'x'; });
+  for (int i = 0; i < 13; ++i) {
+    writes.done(kLarge);
+    loop.run();
+  }
+  CHECK(order == ".x.........ab");
 }
 
 TEST_CASE("a release passes the waiting writes of other connections, but cannot starve them") {

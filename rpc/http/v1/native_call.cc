@@ -85,8 +85,10 @@ struct NativeResponder {
       return send_error(response, answer.error());
     }
     const capnp::MessageSize size = method.api->answer_size(*answer);
-    return is_worth_delaying(*answer, size) ? encode_when_idle(std::move(answer), size)
-                                            : encode(answer, size);
+    // In a task of the fair queue, the encoding is part of the account's turn, and holds back further reads.
+    const bool may_encode = client.context.answers.is_running() && !is_eviction_due();
+    return !may_encode && is_worth_delaying(*answer, size) ? encode_when_idle(std::move(answer), size)
+                                                           : encode(answer, size);
   }
 
   kj::Promise<void> send_exception(const kj::Exception& exception) const {
@@ -94,13 +96,17 @@ struct NativeResponder {
   }
 
  private:
+  bool is_eviction_due() const {
+    const BufferUse budget = client.context.response_budget();
+    return budget.used_bytes > budget.limit_bytes;
+  }
+
   /// The response budget evicts connections only when the loop polls for I/O, and many answers get their turn
   /// between two polls. An answer therefore rejoins the queue while an eviction is due.
   kj::Promise<void> encode_when_idle(Result<Answer>&& answer, capnp::MessageSize size) const {
     return client.context.pacing->large_results.wait().then(
         [*this, answer = std::move(answer), size]() mutable {
-          const BufferUse budget = client.context.response_budget();
-          if (budget.used_bytes > budget.limit_bytes) return encode_when_idle(std::move(answer), size);
+          if (is_eviction_due()) return encode_when_idle(std::move(answer), size);
           return encode(answer, size);
         });
   }
