@@ -169,6 +169,8 @@ int revoke_by_owner(Context& context, const LeaseArguments& arguments) {
   client::Client client = context.connect();  // has no session, so the command cannot select its own lease
   const auto cleanup = clean_up_leases(client, arguments);
   if (!cleanup) return fail(cleanup.error());
+  if (cleanup->revoked + cleanup->in_use == 0)
+    complain("no lease that you may see has this owner; holdfast lease list shows the owners");
   const bool expires = arguments.force && cleanup->in_use > 0;
   context.output.show([&] { return cleanup_text(*cleanup, arguments); },
                       [&] {

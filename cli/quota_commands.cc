@@ -27,8 +27,13 @@ int show_quota_change(Context& context, const std::string& name, const char* don
 
 int set_quota(Context& context, const QuotaArguments& arguments) {
   client::Quota quota = arguments.quota;
+  constexpr std::uint64_t kMinBytes = 1000;  // a smaller number probably lacks its unit
+  if (quota.bytes < kMinBytes) return wrong_usage("--memory must be at least 1KB; add a unit, as in 20MiB");
   for (const std::string& text : arguments.scopes) {
-    if (text == "cluster") return wrong_usage("the scope of a quota must be keys, services or locks");
+    if (text.find_first_of(":=") == std::string::npos && text != "keys" && text != "services" &&
+        text != "locks")
+      return wrong_usage("invalid scope " + in_quotes(text) +
+                         "; use keys:PREFIX, services:PREFIX or locks:PREFIX");
     const auto scope = client::parse_right("write", text);
     if (!scope) return wrong_usage(scope.error().message);
     quota.scopes.push_back(*scope);

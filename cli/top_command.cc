@@ -94,9 +94,9 @@ std::string token_warnings(const std::vector<client::TokenUse>& tokens) {
   std::string text = table.text();
   if (std::ranges::any_of(tokens, &client::TokenUse::has_ended)) {
     text +=
-        "A client with an ended token loses its watches and leases when it reconnects. Give it valid "
-        "credentials,\n"
-        "or end its watches with holdfast user token USER --revoke-id TOKEN.\n";
+        "A client with an ended token keeps its watches and leases only if it has valid credentials when it "
+        "reconnects.\n"
+        "If the token was stolen, end its watches with holdfast user token USER --revoke-id TOKEN.\n";
   }
   if (std::ranges::any_of(tokens, &client::TokenUse::is_expiring))
     text += "Replace an expiring token with a new token from holdfast user token USER --ttl DURATION.\n";
@@ -175,9 +175,7 @@ void add_top_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<TopArguments>();
   CLI::App* const command =
       app.add_subcommand("top", "Show which users and addresses put the most load on the cluster");
-  add_filter(*command, "--user", arguments->user,
-             "Show only this user. To log in as a user, put another --user before the command")
-      ->type_name("USER");
+  command->add_option("USER", arguments->user, "Show only this user");
   add_number(*command, "--limit", arguments->limit, "Number of rows in each table (default: 20)");
   command->add_flag("--addresses", arguments->addresses, "Also show a row for each address of a user");
   command->footer(

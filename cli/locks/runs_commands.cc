@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/command.h"
 #include "cli/quoted_text.h"
@@ -73,7 +74,12 @@ void add_runs_commands(CLI::App& app, Chosen& chosen) {
   forget->add_option("PREFIX", arguments->prefix, "Forget the runs of locks whose names start with this")
       ->required();
   add_duration(*forget, "--older-than", arguments->older_than, Zero::kAllowed,
-               "Forget only runs that started at least this long ago");
+               "Forget only runs that started at least this long ago")
+      ->check([](const std::string& text) {
+        // Taking 7 for seconds instead of days would let the jobs run again.
+        const bool lacks_unit = text != "0" && !parse_duration(text) && parse_duration_or_seconds(text);
+        return lacks_unit ? "the duration needs a unit, as in 7d" : "";
+      });
   forget->add_flag("--yes", arguments->yes, "Skip the confirmation prompt that a terminal shows");
   choose(forget, chosen, arguments, forget_runs);
 }

@@ -79,7 +79,7 @@ constexpr std::string_view kExamples[] = {
     "events --kind service,lock --watch",
     "member list",
     "top",
-    "top --user ana --addresses",
+    "top ana --addresses",
     "usage app/ --limit 20",
     "quota set shop keys:shop/ services:shop- locks:shop/ --memory 20MiB",
     "quota list",

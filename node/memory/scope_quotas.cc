@@ -19,7 +19,7 @@ tl::unexpected<Error> quota_exceeded(const std::string& name, const state::Quota
   return fail(Error{Errc::kDiskFull,
                     "quota \"" + name + "\" is exceeded: its scopes use " + size_text(used) + " of " +
                         size_text(quota.bytes) + ", and this write needs " + size_text(demand.bytes) +
-                        " more; delete keys, forget runs, or have an administrator raise the quota",
+                        " more; remove keys, instances or runs, or have an administrator raise the quota",
                     {},
                     Reason::kQuotaExceeded});
 }

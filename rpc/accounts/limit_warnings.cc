@@ -61,9 +61,10 @@ void check_tokens(const MemberInfo& member, Instant now, Warnings& found) {
     found.push_back(
         {"token_expiring", counted(expiring.size(), "token") + " in use will expire soon; see holdfast top"});
   if (ended > 0 && member.gate.table().mode() != auth::Mode::kOff) {
-    found.push_back({"ended_credentials", counted(ended, "client") +
-                                              " with an ended token or login would lose leases or "
-                                              "watches at the next reconnect; see holdfast top"});
+    found.push_back(
+        {"ended_credentials", counted(ended, "client") +
+                                  " with leases or watches on an ended token or login will need valid "
+                                  "credentials at the next reconnect; see holdfast top"});
   }
 }
 

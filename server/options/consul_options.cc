@@ -62,7 +62,8 @@ std::vector<OptionValue> options_of_consul() {
        "permissions. Without this option, they have none",
        [](const std::string& text, Options& options) { return options.consul.user = text, Result<void>(); }},
       {"trusted-proxies", "CIDR,...",
-       "Networks of reverse proxies. For a request from these networks, Consul's API and the audit log take "
+       "Networks of reverse proxies. For a request from these networks, Consul's API, the accounts and the "
+       "audit log take "
        "the client's address from X-Forwarded-For [none]",
        [](const std::string& text, Options& options) {
          return apply_networks(text, options.consul.trusted_proxies);

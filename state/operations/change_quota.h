@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <string>
 
 #include "schema/auth.h"
@@ -22,6 +23,8 @@ struct OperationTraits<SetQuota> {
   static std::uint16_t level_of(const SetQuota&) { return level::kQuotas; }
 
   static Result<void> validate(const SetQuota& set) {
+    if (std::ranges::any_of(set.name, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; }))
+      return fail(Errc::kInvalidArgument, "the quota's name must not contain control characters");
     return all_of(check_name("the quota's name", set.name), check_quota(set.quota));
   }
 

@@ -34,12 +34,12 @@ class WithTeams(unittest.TestCase):
 class Top(WithTeams):
     def test_a_user_is_shown_with_its_address_and_watch(self):
         self.watch(self.team("ana"), "ana/x")
-        report = self.cluster.ok("top", "--user", "ana")
+        report = self.cluster.ok("top", "ana")
         self.assertEqual([(row["user"], row["address"], row["watches"]) for row in report["accounts"]], [("ana", "", 1)])
         self.assertEqual([(row["user"], row["address"]) for row in report["addresses"]], [("ana", "127.0.0.1")])
         self.assertEqual(list(report["tokens"][0]), ["id", "user", "address", "last_used", "expires", "ended", "expiring"])
         self.assertRegex(self.text("top"), r"^ACCOUNT +LOAD +RESOURCE (.|\n)*\nana +[\d.]+% +\w+ ")
-        self.assertNotIn("127.0.0.1", self.text("top", "--user", "ana"))
+        self.assertNotIn("127.0.0.1", self.text("top", "ana"))
         self.assertRegex(self.text("top", "--addresses"), r"(?m)^ana +127\.0\.0\.1 ")
         self.assertEqual(len(self.cluster.ok("top", "--limit", "1")["accounts"]), 1)
 
@@ -50,7 +50,7 @@ class Top(WithTeams):
     def test_a_prefix_is_quoted(self):
         def is_listed():
             self.cluster.post("config/put", {"put": {"key": "\x1b[2J/x", "value": "1"}}, bearer(token))
-            return '"\\x1b[2J/' in self.text("top", "--user", "eve")
+            return '"\\x1b[2J/' in self.text("top", "eve")
         self.cluster.add_user("eve", "write keys:")
         token = self.cluster.issue("eve")
         eventually(is_listed, "a request is sampled")

@@ -68,7 +68,8 @@ class Usage(unittest.TestCase):
         for size in ("0", "1.5", "MiB", "20MiBs", "1e3", "9999999999TiB"):
             self.refused("quota", "set", "shop", "keys:shop/", "--memory", size, says=["--memory", size])
         for line, says in (("quota set shop keys:shop/", "--memory"), ("quota set shop shop/ --memory 1MiB", "keys:PREFIX"),
-                           ("quota set shop cluster --memory 1MiB", "keys, services or locks"), ("top --limit 501", "500"),
+                           ("quota set shop cluster --memory 1MiB", "keys:PREFIX"), ("quota set shop keys:a --memory 20", "unit"),
+                           ("runs forget a --older-than 7", "unit"), ("top --limit 501", "500"),
                            ("lease revoke 00000000000000a7 --owner ana", "--owner"), ("lease revoke 00000000000000a7 --dry-run", "--owner"),
                            ("lease revoke --owner=", "empty"), ("runs forget", "PREFIX"), ("runs shop/ forget", "unexpected argument"),
                            ("lock x --keep 1h", "--once")):

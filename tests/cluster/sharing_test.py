@@ -14,7 +14,7 @@ class Shared(WithUsers):
 
     def add_teams(self):
         for team in ("batch", "shop"):
-            self.add_user(team, f"read,write keys:{team}/ locks:{team}/")
+            self.add_user(team, f"read,write keys:{team}/ locks:{team}/ services:{team}-")
         self.enable()
         self.tokens = {team: self.issue(team) for team in ("batch", "shop")}
 
@@ -81,6 +81,55 @@ class Sharing(unittest.TestCase):
         self.assertIn("revision", self.ask("shop", "config/put", other, put={"key": "shop/a", "value": "2"}))
         self.ask("batch", "config/put", put={"key": "batch/a", "value": "still watched"})
         self.assertTrue(any(b"still watched" in line for line in stream))
+
+    def test_rejected_connections_that_stay_open_block_no_other_team(self):
+        self.start("--max-connections", "200")
+        for _ in range(260):
+            link = self.enterContext(bulk.connect(self.cluster.endpoint("n1")))
+            link.sendall(bulk.request_bytes("config/watch", {"range": {"key": "batch/a"}}, bearer(self.cluster.tokens["batch"])))
+            if link.recv(12) != b"HTTP/1.1 200":
+                eventually(lambda: self.is_reset(link), "the member frees the rejected connection", 2)
+        self.assertIn("revision", self.ask("shop", "config/put", put={"key": "shop/a", "value": "1"}))
+
+    @staticmethod
+    def is_reset(link):
+        try:
+            link.sendall(b"\n")
+        except OSError:
+            return True
+        return False
+
+    def test_a_revocation_ends_a_blocking_query(self):
+        self.start()
+        revision = self.cluster.ok("put", "batch/a", "1")["revision"]
+        link = self.dial()
+        link.request("GET", f"/v1/kv/batch/a?index={revision}&wait=10m", None, {"Authorization": bearer(self.cluster.tokens["batch"])})
+        eventually(lambda: any(row["user"] == "batch" for row in self.accounts()), "the query has arrived")
+        self.cluster.ok("user", "token", "batch", "--revoke")
+        self.assertEqual(self.enterContext(link.getresponse()).status, 403)
+
+    def test_consuls_checks_count_toward_the_quota_of_their_service(self):
+        self.start()
+
+        def register(node):
+            checks = [{"CheckID": str(number), "Name": "check", "ServiceID": "web"} for number in range(60)]
+            link = self.dial()
+            link.request("PUT", "/v1/catalog/register", json.dumps(
+                {"Node": node, "Address": "127.0.0.1", "Service": {"ID": "web", "Service": "batch-web"}, "Checks": checks}),
+                {"Authorization": bearer(self.cluster.tokens["batch"])})
+            return self.enterContext(link.getresponse()).read()
+
+        def used_bytes():
+            return self.cluster.ok("quota", "list")["quotas"][0]["used_bytes"]
+        self.assertEqual(register("first").strip(), b"true")
+        self.cluster.ok("quota", "set", "batch", "services:batch-", "--memory", "200KiB")
+        scanned = used_bytes()
+        self.assertGreater(scanned, 60 * 2000)
+        register("other")
+        self.assertEqual(used_bytes(), 2 * scanned)
+        register("third")
+        self.assertIn(b"quota", register("final"))
+        self.assertEqual(self.cluster.ok("usage")["services"]["bytes"], used_bytes())
 
     def test_leaked_leases_leave_room_and_are_revoked_by_owner(self):
         self.start("--max-memory", "64MiB")

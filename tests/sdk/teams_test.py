@@ -117,6 +117,8 @@ class EndedWatches(Scenario):
 
     def setUp(self):
         super().setUp()
+        if not self.sdk.uses_http:
+            self.skipTest("the fake member speaks only HTTP")
         self.member, self.rejected, self.opened = FakeMember(self), set(), []
         self.member.methods["streams/watch"] = self.serve
         self.client = self.connect(endpoints=[self.member.endpoint], discovery=False)
@@ -207,7 +209,8 @@ class Quotas(Scenario):
         client = self.connect()
         self.fill_quota()
         error = client.rejected("disk_full", "put", key=self.prefix + "new", value="00")
-        self.assertEqual(error["reason"], "quota_exceeded")
+        if self.sdk.uses_http:  # The errors of the C++ library have no reason.
+            self.assertEqual(error["reason"], "quota_exceeded")
         self.assertIn("shop", error["message"])
 
     def test_a_lost_registration_returns_when_the_quota_allows_it(self):
@@ -233,5 +236,6 @@ class Runs(Scenario):
 
     def test_an_invalid_retention_is_rejected(self):
         client = self.connect()
-        for options in ({"once": "monday", "keep_ms": 0}, {"once": "monday", "keep_ms": 31 * 86_400_000}, {"keep_ms": 1000}):
+        short = 0 if self.sdk.uses_http else 999  # In C++, zero selects the default.
+        for options in ({"once": "monday", "keep_ms": short}, {"once": "monday", "keep_ms": 31 * 86_400_000}, {"keep_ms": 1000}):
             client.error(self.lock(client, **options), "rejected", "invalid_argument")

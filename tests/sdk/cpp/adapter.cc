@@ -119,6 +119,7 @@ LockOptions parse_lock_options(const Json& request) {
   options.also = request.value("also", std::vector<std::string>());
   options.lock_delay = duration_field(request, "delay_ms");
   options.once = request.value("once", "");
+  options.keep = duration_field(request, "keep_ms");
   options.at_least = duration_field(request, "at_least_ms");
   return options;
 }
