@@ -66,6 +66,7 @@ using Chosen = std::function<int(Context&)>;
 void add_config_commands(CLI::App& app, Chosen& chosen);
 void add_lease_commands(CLI::App& app, Chosen& chosen);
 void add_register_command(CLI::App& app, Chosen& chosen);
+void add_deregister_command(CLI::App& app, Chosen& chosen);
 void add_registry_commands(CLI::App& app, Chosen& chosen);
 void add_lock_command(CLI::App& app, Chosen& chosen);
 void add_locks_commands(CLI::App& app, Chosen& chosen);

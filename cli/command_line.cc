@@ -132,7 +132,8 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   };
   group("Keys", {add_config_commands, add_lease_commands});
   group("Locks", {add_lock_command, add_locks_commands, add_runs_commands, add_election_commands});
-  group("Services", {add_register_command, add_registry_commands, add_check_commands, add_render_command});
+  group("Services", {add_register_command, add_deregister_command, add_registry_commands, add_check_commands,
+                     add_render_command});
   group("Cluster", {add_status_command, add_health_command, add_events_command, add_top_command,
                     add_usage_command, add_quota_commands, add_member_commands, add_leader_commands,
                     add_snapshot_commands, add_cert_commands});

@@ -18,7 +18,7 @@
 #include "cli/quoted_text.h"
 #include "cli/table.h"
 
-/// deregister, maintenance, services, resolve. register is a file of its own.
+/// maintenance, services, resolve.
 namespace holdfast::cli {
 
 namespace {
@@ -50,22 +50,6 @@ std::string_view name_of(client::Health health) {
       return "critical";
   }
   return "unknown";
-}
-
-struct DeregisterArguments {
-  std::string service;
-  std::string id;
-};
-
-int deregister(Context& context, const DeregisterArguments& arguments) {
-  client::Client client = context.connect();
-  const auto done = client.deregister(arguments.service, arguments.id);
-  if (!done) return fail(done.error());
-  context.output.show([&] { return printable(arguments.service + "/" + arguments.id) + " deregistered\n"; },
-                      [&] {
-                        return Json{{"service", arguments.service}, {"id", arguments.id}};
-                      });
-  return kDone;
 }
 
 struct MaintenanceArguments {
@@ -526,14 +510,6 @@ void add_resolve_command(CLI::App& app, Chosen& chosen) {
 }  // namespace
 
 void add_registry_commands(CLI::App& app, Chosen& chosen) {
-  {
-    auto arguments = std::make_shared<DeregisterArguments>();
-    CLI::App* command = app.add_subcommand(
-        "deregister", "Permanently remove an instance, no matter which client registered it");
-    command->add_option("SERVICE", arguments->service)->required();
-    command->add_option("ID", arguments->id)->required();
-    choose(command, chosen, arguments, deregister);
-  }
   {
     auto arguments = std::make_shared<MaintenanceArguments>();
     CLI::App* command = app.add_subcommand("maintenance", "Take an instance out of rotation, or put it back");

@@ -63,6 +63,7 @@ constexpr std::string_view kExamples[] = {
     "mark web web-1 warning --note 'the queue is long'",
     "check db --every 5s",
     "deregister web web-1",
+    "deregister --prefix shop- --dry-run",
     "maintenance web web-1 on",
     "services",
     "services --watch",

@@ -130,6 +130,22 @@ class Runs(WithTeams):
         self.assertEqual([self.run_once("shop/a"), self.run_once("bank/a")], [0, 1])
 
 
+class Instances(WithTeams):
+    def test_a_prefix_removes_only_its_instances_without_a_lease(self):
+        cluster = self.cluster
+        for service, instance in (("shop-db", "a"), ("shop-web", "b"), ("shopping", "c")):
+            cluster.ok("register", service, "--id", instance, "--address", "127.0.0.1:80", "--no-lease")
+        running = cluster.spawn("register", "shop-web", "--id", "leased", "--address", "127.0.0.1:81")
+        self.addCleanup(running.close)
+        running.json()
+        self.assertEqual(self.text("deregister", "--prefix", "shop-", "--dry-run"),
+                         "shop-db/a would be deregistered\nshop-web/b would be deregistered\n")
+        self.assertEqual(self.text("deregister", "--prefix", "shop-"), "shop-db/a deregistered\nshop-web/b deregistered\n")
+        self.assertRegex(self.text("services"), r"^[^\n]*\nshop-web +1\b[^\n]*\nshopping +1\b[^\n]*\n$")
+        for words in (("--prefix", ""), ("shop-web",), ("shop-web", "--prefix", "shop-"), ("shopping", "c", "--dry-run")):
+            self.assertEqual(cluster.run("deregister", *words).status, 2, words)
+
+
 class Tokens(WithTeams):
     def test_the_last_use_of_a_token_is_listed(self):
         token = self.team("ana")
