@@ -85,8 +85,12 @@ class Overload(unittest.TestCase):
 
     def test_multiplexed_connections_leave_the_reserve(self):
         self.start("--max-connections", "40")
-        links = [self.enterContext(Http2(self.cluster)) for _ in range(39)]
-        links[-1].incoming.read()  # returns when the member closes the connection
+        links, lease = [], self.call("leases/grant", ttlMs=600_000)["lease"]
+        self.link.close()
+        for _ in range(38):  # The renewals keep these connections from being closed as idle.
+            links.append(self.enterContext(Http2(self.cluster)))
+            links[-1].call("leases/keepAlive", {"leases": [lease]})
+        self.enterContext(Http2(self.cluster)).incoming.read()  # returns when the member closes the connection
         self.assertEqual(self.send("/metrics").status, 200)
         self.assertIn("lease", links[0].call("leases/grant", {"ttlMs": 1000}))
 

@@ -65,6 +65,12 @@ std::uint64_t recount_scope(const Tables& tables, const Right& scope) {
     add(Right::Kind::kKeys, key, config::memory_bytes(row.now));
   for (const auto& [key, instance] : tables.registry.all())
     add(Right::Kind::kServices, key.first, registry::memory_bytes(key.first, instance));
+  for (const auto& [key, service] : tables.catalog.rows().services.all())
+    add(Right::Kind::kServices, service->name, catalog::memory_bytes(*service));
+  for (const auto& [key, check] : tables.catalog.rows().checks.all()) {
+    if (const auto service = tables.catalog.service({key.first, check->service_id}))
+      add(Right::Kind::kServices, service->name, catalog::memory_bytes(*check));
+  }
   for (const auto& [name, one] : tables.locks.all())
     add(Right::Kind::kLocks, name, lock::memory_bytes(name, one));
   for (const auto& [key, run] : tables.locks.runs().all())
