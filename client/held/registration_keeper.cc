@@ -425,7 +425,10 @@ kj::Promise<void> RegistrationKeeper::register_again() {
   return (had_lease ? register_under_lease(engine_.call_deadline()) : register_once())
       .then([this, had_lease](Result<void> done) -> kj::Promise<void> {
         if (registration_.state() == State::kStopped && !had_lease) revoke_later();  // nobody else knows it
+        if (done) is_rejection_logged_ = false;
         if (done || registration_.due() != Write::kRegistration) return kj::READY_NOW;
+        if (done.error().code == Errc::kDiskFull && !std::exchange(is_rejection_logged_, true))
+          engine_.warn(named("the registration was rejected, and will be retried: " + done.error().message));
         const bool was_taken = registration_.has_registered();
         const bool awaits_rotation = was_taken && engine_.login().awaits_rotation(done.error());
         // One that was taken before outlasts a refused certificate: a renewed one brings it back.

@@ -101,6 +101,7 @@ class RegistrationKeeper final : public Task {
   bool is_over_ = false;                     ///< the owner has deregistered, or the client is closed
   bool is_listed_ = false;                   ///< as the owner was told last
   bool is_loss_logged_ = false;              ///< since the instance was last listed
+  bool is_rejection_logged_ = false;
   bool is_warming_up_;
   std::string predecessor_;                    ///< the address of the instance that had its id; empty: none
   std::optional<client::CheckResult> marked_;  ///< last, by its check or its owner
