@@ -284,9 +284,9 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   return rows;
 }
 
+/// Each key is read in its own statement, because the arguments of a call are evaluated in any order.
 Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
   RowReader read(row);
-  // The key is read before the rest of the row: an order that arguments of one call would not keep.
   switch (table) {
     case kMetaTable: {
       const std::string name = read.text();

@@ -39,15 +39,15 @@ EDGES = {
     "bench/compare": {"base", "rpc/etcd/api"},
     # Backups and certificates are read and made where they lie, without a member.
     "cli": {"holdfast", "base/digest.h", "base/instance_address.h",
-            "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/text.h",
-            "base/json_string.h", "base/sync_directory.h", "storage/backup/backup_directory.h", "storage/backup/backup_file.h",
-            "tls/certificates.h", "tls/pem_file.h"},
+            "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/sizes.h",
+            "base/text.h", "base/json_string.h", "base/sync_directory.h", "storage/backup/backup_directory.h",
+            "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
     "examples": {"holdfast"},
 }
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
     "client/session": r"client/session/",  # knows no network
-    "rpc": r"rpc/((reads|events|auth|catalog|probes|methods|stages)/)?[^/]+$",  # knows no protocol
+    "rpc": r"rpc/((accounts|reads|events|auth|catalog|probes|methods|stages)/)?[^/]+$",  # knows no protocol
     "rpc/etcd": r"rpc/((etcd|reads|events|auth|methods)/)?[^/]+$|rpc/etcd/api/",
     "rpc/http": r"rpc/(?!consul/)",  # rpc/consul links to rpc/http
     "rpc/http/transport": r"rpc/http/transport/",  # independent of the endpoints and the call layer
