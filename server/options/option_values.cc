@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/letter_case.h"
 #include "base/member_name.h"
 #include "base/sizes.h"
 #include "base/text.h"
