@@ -326,6 +326,7 @@ Result<void> FramedStream::send(Frame frame) {
 
 void FramedStream::flush_soon() { state_->flush_soon(); }
 std::size_t FramedStream::queued_bytes() const { return state_->queue_.bytes(); }
+std::uint64_t FramedStream::flushed_bytes() const { return state_->queue_.consumed_bytes(); }
 void FramedStream::on_progress(Callback<void()> flushed) { state_->progress_ = std::move(flushed); }
 void FramedStream::progress_at_end_of_turn() { state_->progress_at_end_of_turn(); }
 void FramedStream::end() { state_->end(); }

@@ -85,6 +85,8 @@ class FramedStream {
   /// soon as what runs now has returned.
   void flush_soon();
   std::size_t queued_bytes() const;
+  /// The bytes that have left the queue since the stream started.
+  std::uint64_t flushed_bytes() const;
   bool over_bound() const { return queued_bytes() > max_queue_bytes_; }
   /// Runs `flushed` after every system call that took bytes off the queue, and when the stream fails.
   void on_progress(Callback<void()> flushed);

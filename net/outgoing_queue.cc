@@ -95,6 +95,7 @@ std::vector<asio::const_buffer> OutgoingQueue::gather() const {
 void OutgoingQueue::consumed(std::size_t bytes) {
   INVARIANT(bytes <= bytes_, "more was written than was queued");
   bytes_ -= bytes;
+  consumed_bytes_ += bytes;
   while (bytes > 0) {
     Piece& piece = pieces_.front();
     const std::size_t now = std::min(bytes, piece.end - piece.begin);

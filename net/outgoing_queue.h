@@ -5,6 +5,7 @@
 
 #include <asio/buffer.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,8 @@ class OutgoingQueue {
 
   std::size_t bytes() const { return bytes_; }
   bool empty() const { return bytes_ == 0; }
+  /// The sum of all calls of consumed().
+  std::uint64_t consumed_bytes() const { return consumed_bytes_; }
   /// The bytes to write next, in order: as many pieces as one system call takes.
   std::vector<asio::const_buffer> gather() const;
   void consumed(std::size_t bytes);
@@ -49,6 +52,7 @@ class OutgoingQueue {
 
   std::deque<Piece> pieces_;
   std::size_t bytes_ = 0;
+  std::uint64_t consumed_bytes_ = 0;
   std::size_t next_piece_ = 0;
 };
 

@@ -226,6 +226,12 @@ void Call::read_again() {
   retry();
 }
 
+Callback<void()> Call::time_sending() const {
+  return [&context = context_, read = metrics_.trace(context_.loop.recent(), options_, request_)] {
+    context.slow_calls.response_sent(read, context.loop.now());
+  };
+}
+
 void Call::finish(Result<Answer>&& answer) {
   ordering_.finish(answer);
   metrics_.finish(context_.counters, context_.slow_calls, context_.node, context_.loop.recent(), options_,

@@ -41,6 +41,9 @@ class Call {
  protected:
   const Request& request() const { return request_; }
   const CallOptions& options() const { return options_; }
+  /// For a large response, after answered(). Run the result when the response has been sent, to log a slow
+  /// send. The result may outlive the call.
+  Callback<void()> time_sending() const;
   /// Runs once. Must not destroy the call.
   virtual void answered(Result<Answer> answer) = 0;
   /// Backpressure: false while the connection has too much unsent output to build a large response.

@@ -87,6 +87,9 @@ class DirectAnswers::Call final : public DirectCall,
     then_ = std::move(then);
     party_.wait_for_room(*this);
   }
+  void when_flushed(Callback<void()> then) override {
+    party_.stream() != nullptr ? party_.stream()->when_flushed(std::move(then)) : then();
+  }
   bool isWaiting() override { return !returned_; }
   void fulfill(kj::_::Void&& = {}) override {
     if (returned_) return;

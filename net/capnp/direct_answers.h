@@ -26,6 +26,8 @@ class DirectCall : public kj::PromiseFulfiller<void> {
   virtual bool has_room() const = 0;
   /// Runs `then` once has_room() may be true again. Not if the call is finished before.
   virtual void when_room(Callback<void()> then) = 0;
+  /// MessageStream::when_flushed(). `then` outlives the call.
+  virtual void when_flushed(Callback<void()> then) = 0;
 
  protected:
   ~DirectCall() = default;

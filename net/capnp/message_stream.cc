@@ -4,6 +4,7 @@
 #include <capnp/serialize.h>
 
 #include <utility>
+#include <vector>
 
 #include "net/capnp/compatibility.h"
 
@@ -43,6 +44,7 @@ class MessageStream::Impl {
 
   kj::Promise<Received> receive(capnp::ReaderOptions options);
   void read_again();
+  void when_flushed(Callback<void()> then);
 
   FramedStream stream;
   bool throttled = false;                   // by throttle_reads()
@@ -57,11 +59,14 @@ class MessageStream::Impl {
   }
   void read_on();
   void made_progress();
+  void report_flushed(bool has_ended);
   kj::Maybe<Received> take(capnp::ReaderOptions options);
   bool try_handle_in_place(capnp::ReaderOptions options);
 
   capnp::ReaderOptions options_;  // of the read that waits
   kj::Maybe<Reader&> reader_;     // it waits
+  // Each callback waits until flushed_bytes() reaches its number. The numbers ascend.
+  std::vector<std::pair<std::uint64_t, Callback<void()>>> awaiting_flush_;
 };
 
 /// The promise of the one read that waits, as an adapter of KJ's. It may go before the stream does, or after.
@@ -86,6 +91,7 @@ class MessageStream::Impl::Reader {
 };
 
 MessageStream::Impl::~Impl() {
+  report_flushed(true);
   KJ_IF_MAYBE (read, reader_) {
     read->leave().reject(to_exception({Errc::kUnavailable, "the connection was closed on this side"}));
   }
@@ -158,7 +164,20 @@ void MessageStream::Impl::read_again() {
   stream.when_readable([this] { read_on(); });
 }
 
+void MessageStream::Impl::when_flushed(Callback<void()> then) {
+  awaiting_flush_.emplace_back(stream.flushed_bytes() + stream.queued_bytes(), std::move(then));
+  report_flushed(stream.failure().has_value());
+}
+
+void MessageStream::Impl::report_flushed(bool has_ended) {
+  auto next = awaiting_flush_.begin();
+  for (; next != awaiting_flush_.end() && (has_ended || next->first <= stream.flushed_bytes()); ++next)
+    next->second();
+  awaiting_flush_.erase(awaiting_flush_.begin(), next);
+}
+
 void MessageStream::Impl::made_progress() {
+  if (!awaiting_flush_.empty()) report_flushed(stream.failure().has_value());
   // A lost connection has room for everything, and nobody reads it: what waits for room is cancelled with it.
   if (filter && !stream.failure()) {
     filter->made_progress();
@@ -176,6 +195,7 @@ MessageStream::~MessageStream() noexcept(false) {}
 const Endpoint& MessageStream::local() const { return impl_->stream.local(); }
 const Endpoint& MessageStream::remote() const { return impl_->stream.remote(); }
 std::size_t MessageStream::queued_bytes() const { return impl_->stream.queued_bytes(); }
+void MessageStream::when_flushed(Callback<void()> then) { impl_->when_flushed(std::move(then)); }
 bool MessageStream::over_bound() const { return impl_->stream.over_bound(); }
 void MessageStream::throttle_reads() { impl_->throttled = true; }
 void MessageStream::set_filter(Filter& filter) { impl_->filter = &filter; }

@@ -71,6 +71,9 @@ class MessageStream {
   Result<void> send(Segments segments);
   /// What was sent need not wait for more to be sent: FramedStream::flush_soon().
   void flush_soon();
+  /// Runs `then` when the kernel has taken all messages that are queued now, or when the connection ends.
+  /// `then` must not use the stream.
+  void when_flushed(Callback<void()> then);
   /// Nothing is sent after this. What was sent before still arrives, also if the stream is destroyed now:
   /// close_gracefully().
   void end();

@@ -11,6 +11,8 @@ namespace holdfast::rpc {
 
 namespace {
 
+bool is_large(capnp::MessageSize size) { return size.wordCount * sizeof(capnp::word) >= 32 * limits::kKiB; }
+
 /// For the RPC system, which waits for a promise.
 struct PromisedCall {
   template <typename... Arguments>
@@ -39,8 +41,7 @@ class AskedCall final : public Call {
 }  // namespace
 
 bool is_worth_delaying(const Answer& answer, capnp::MessageSize size) {
-  constexpr std::size_t kLargeResultBytes = 32 * limits::kKiB;
-  return size.wordCount * sizeof(capnp::word) >= kLargeResultBytes &&
+  return is_large(size) &&
          (std::holds_alternative<RangePage>(answer) || std::holds_alternative<TransactionAnswer>(answer) ||
           std::holds_alternative<node::ChangesPage>(answer));
 }
@@ -60,7 +61,12 @@ ApiCall::ApiCall(kj::PromiseFulfiller<void>& fulfiller, net::DirectCall* direct,
 
 void ApiCall::answered(Result<Answer> answer) {
   const auto size = answer ? method_.answer_size(*answer) : kShortAnswer;
-  if (direct_ || !answer || !is_worth_delaying(*answer, size)) return write_results(answer, size);
+  if (direct_) {
+    write_results(answer, size);
+    if (is_large(size)) direct_->when_flushed(time_sending());
+    return;
+  }
+  if (!answer || !is_worth_delaying(*answer, size)) return write_results(answer, size);
   delayed_results_ = pacing_.large_results.wait()
                          .then([this, size, answer = std::move(answer)] { write_results(answer, size); })
                          .eagerlyEvaluate(nullptr);

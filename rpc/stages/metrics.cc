@@ -62,13 +62,13 @@ void MetricsStage::log_slow_call(SlowCalls& slow_calls, const node::Node& node, 
 /// A response may need several reads, of which the first names the request. A login only precedes the
 /// request.
 void MetricsStage::trace_read(Instant now, const CallOptions& options, const Request& request) const {
-  ReadTrace& trace = *options.trace;
   if (std::holds_alternative<LogIn>(request)) return;
-  if (std::exchange(trace.ended, now) != kNever) return;
-  trace.method = Methods::kNames[request.index()];
-  trace.name = first_name_of(request);
-  trace.caller = options.caller;
-  trace.begun = times_.begun;
+  if (std::exchange(options.trace->ended, now) == kNever) *options.trace = trace(now, options, request);
+}
+
+ReadTrace MetricsStage::trace(Instant now, const CallOptions& options, const Request& request) const {
+  if (times_.waits) return {};
+  return {Methods::kNames[request.index()], first_name_of(request), options.caller, times_.begun, now};
 }
 
 }  // namespace holdfast::rpc

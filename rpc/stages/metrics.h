@@ -30,6 +30,8 @@ class MetricsStage {
   void finish(Counters& counters, SlowCalls& slow_calls, const node::Node& node, Instant now,
               const CallOptions& options, const Request& request, bool is_read,
               const Result<Answer>& answer) const;
+  /// Describes a read that has finished at `now`. The trace is empty if the read has waited by design.
+  ReadTrace trace(Instant now, const CallOptions& options, const Request& request) const;
 
  private:
   void log_slow_call(SlowCalls& slow_calls, const node::Node& node, Instant now, const CallOptions& options,

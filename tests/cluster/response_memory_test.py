@@ -3,6 +3,7 @@ import base64
 import concurrent.futures
 import contextlib
 import json
+import re
 import resource
 import select
 import socket
@@ -13,7 +14,7 @@ import unittest
 
 import background
 import bulk
-from cluster import BIN, PATIENCE, eventually
+from cluster import BIN, PATIENCE, Cluster, eventually
 from memory_test import Limited, needs_prlimit
 from stalled_clients import DATA, MIB, connect, frame, http1_request, http2_request, metric, stalled, start_http2
 
@@ -149,8 +150,21 @@ class ResponseMemory(unittest.TestCase):
                 with self.subTest(protocol), contextlib.ExitStack() as stack:
                     for link in [open_stalled(cluster, stack, lambda link: None) for _ in range(400)]:
                         link.sendall(request)
+                    eventually(lambda: metric(cluster, "evictions_total", "responses") > evictions, "a reader is evicted", 4 * PATIENCE)
                     wait_until_stalled(cluster)
-                    self.assertGreater(metric(cluster, "evictions_total", "responses"), evictions)
+
+    def test_a_response_that_is_slow_to_send_is_logged_with_its_client(self):
+        with Cluster(1, options=("--slow", "300ms")) as cluster:
+            store_logs(cluster, 12)
+            for protocol, request in {"/v1/": GET_LOGS, "Cap'n Proto": record_get(cluster)}.items():
+                with self.subTest(protocol):
+                    with contextlib.ExitStack() as stack:
+                        link = open_stalled(cluster, stack, lambda link: link.sendall(request))
+                        line = rf"event=slow method=get_range name=logs/ .* sent_ms=(\d+) .* client=127.0.0.1:{link.getsockname()[1]}\b"
+                        eventually(lambda: metric(cluster, "buffer_bytes", "responses") > 0, "the response is being sent")
+                        time.sleep(0.4)
+                    self.assertGreaterEqual(int(eventually(lambda: re.search(line, cluster.log("n1")), "the line is logged")[1]), 400)
+                    eventually(lambda: metric(cluster, "buffer_bytes", "responses") == 0, "the response is dropped")
 
     def test_many_large_reads_whose_clients_disconnect(self):
         with small_member() as cluster:
