@@ -36,12 +36,14 @@ type Settings struct {
 	needsValidation bool    // the validator has not seen latest
 	rejection       error   // of the last validation
 	isCached        bool    // current comes from the cache file
+	isKept          bool    // the cluster has lost its data and has no keys, so latest is not replaced
 	isBehind        bool    // the confirmations of the watch do not apply to current
-	currentAt       instant // the last confirmation that did apply, while isBehind is set
+	currentAt       instant // the last confirmation that did apply, while isBehind or isKept is set
 }
 
 // Follow reads the keys under prefix and keeps them current until Close is called. After a compaction or a
-// restore from a backup, the keys are read again. The context limits only the first read.
+// restore from a backup, the keys are read again. If the cluster has lost its data and has no key under prefix,
+// the last settings stay in use. The context limits only the first read.
 func (c *Client) Follow(ctx context.Context, prefix string) (*Settings, error) {
 	return c.FollowWith(ctx, prefix, FollowOptions{})
 }
@@ -124,6 +126,13 @@ func (f *Settings) reread(ctx context.Context, c *Client, prefix string) (positi
 	if err != nil {
 		return at, err
 	}
+	if len(entries) == 0 {
+		if isKept, err := f.keepIfLost(ctx, c); err != nil {
+			return position{}, err
+		} else if isKept {
+			return at, nil
+		}
+	}
 	values, present := f.latest.values, make(map[string]bool, len(entries))
 	for _, e := range entries {
 		present[e.Key] = true
@@ -138,13 +147,58 @@ func (f *Settings) reread(ctx context.Context, c *Client, prefix string) (positi
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.latest.seen = at.last()
 	f.receive(values, at.next-1, values != f.latest.values || f.isBehind)
 	f.freshness.confirm()
 	return at, nil
 }
 
-func (f *Settings) apply(changes []Change, revision uint64) error {
+// keepIfLost is called after an empty read. It keeps the last settings, or starts from the cache file, if the
+// keys are missing because the cluster has lost its data.
+func (f *Settings) keepIfLost(ctx context.Context, c *Client) (isKept bool, err error) {
+	last, seen := f.Snapshot(), f.latest.seen
+	isStart := last == nil
+	if isStart && f.cache != nil {
+		cached, _, _ := f.readCache() // An unusable file has no settings to keep.
+		last, seen = &cached, cached.seen
+	}
+	if last == nil || last.values == nil {
+		return false, nil
+	}
+	var history struct{ Lost, Restored bool }
+	err = c.call(ctx, &request{method: "cluster/compareHistory", body: object{"seen": seen}, result: &history})
+	if err != nil && !hasCode(err, ErrInvalidArgument) { // A member before 0.6.0 does not have the method.
+		return false, err
+	}
+	// Without an epoch, the loss shows only until the new history reaches the revision.
+	if !history.Lost && !(f.isKept && seen.Epoch == 0 && !history.Restored) {
+		return false, nil
+	}
+	if !f.isKept {
+		c.log.Printf("holdfast: the cluster has lost its data and has no key under %q; keeping the last settings "+
+			"until you restore a backup or write a key there", last.scope.prefix)
+	}
+	if isStart {
+		if err := f.loadCache(); err != nil {
+			c.log.Printf("holdfast: cannot use the cache file %s: %v", f.cache.path, err)
+			return false, nil
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.currentAt = f.lastCurrent()
+	f.isKept = true
+	return true, nil
+}
+
+func (f *Settings) apply(changes []Change, seen historyPoint) error {
 	values := f.latest.values
+	if f.isKept {
+		if len(changes) == 0 {
+			return nil
+		}
+		values = nil
+	}
 	for _, change := range changes {
 		if change.Deleted {
 			values = values.without(change.Key)
@@ -154,7 +208,10 @@ func (f *Settings) apply(changes []Change, revision uint64) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.receive(values, revision, len(changes) > 0)
+	if len(changes) > 0 {
+		f.latest.seen = seen
+	}
+	f.receive(values, seen.Revision, len(changes) > 0)
 	return nil
 }
 
@@ -172,6 +229,7 @@ func (f *Settings) receive(values *tree, revision uint64, isNew bool) {
 	case !f.isBehind: // Only the revision has advanced.
 		f.publish(f.latest, f.Snapshot().converted)
 	}
+	f.isKept = false
 }
 
 // publish makes a valid copy from the cluster visible to the application. The caller must hold f.mu.
@@ -186,20 +244,21 @@ func (f *Settings) publish(s Snapshot, converted any) {
 
 // lastCurrent returns when the published copy was last known to be current. The caller must hold f.mu.
 func (f *Settings) lastCurrent() instant {
-	if f.isBehind {
+	if f.isBehind || f.isKept {
 		return f.currentAt
 	}
 	return f.freshness.confirmedAt()
 }
 
 // OnChange calls notify with the newest snapshot after each later change, until Close is called. The calls
-// run one at a time on their own goroutine. If notify is slow, it skips intermediate snapshots.
+// run one at a time on their own goroutine. If notify is slow, it skips intermediate snapshots. A panic
+// of notify is logged.
 func (f *Settings) OnChange(notify func(*Snapshot)) {
 	last := f.Snapshot()
 	f.changed.listen(f.subscription.done, func() {
 		if s := f.Snapshot(); s.values != last.values {
 			last = s
-			notify(s)
+			callListener(s.scope.log, notify, s)
 		}
 	})
 }
@@ -218,12 +277,12 @@ func (f *Settings) Age() time.Duration {
 }
 
 // Stale reports whether the settings may be out of date: they come from the cache file, newer settings were
-// rejected, or no member with a leader has updated them for more than 3 s.
+// rejected, the cluster has lost them, or no member with a leader has updated them for more than 3 s.
 func (f *Settings) Stale() bool {
 	isCutOff := f.freshness.isBroken() && f.Age() > staleAfter
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.isCached || f.rejection != nil || isCutOff
+	return f.isCached || f.isKept || f.rejection != nil || isCutOff
 }
 
 // Close stops the updates, and saves pending changes to the cache file.

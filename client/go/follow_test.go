@@ -40,11 +40,11 @@ func TestAnUpdateDoesNotCopyAllKeys(t *testing.T) {
 	for i := range changes {
 		changes[i].Key = fmt.Sprintf("%05d", i)
 	}
-	_ = f.apply(changes, 1)
+	_ = f.apply(changes, historyPoint{Revision: 1})
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for i := 0; i < 1000; i++ {
-		_ = f.apply(changes[10*i:][:1], f.Snapshot().Revision()+1)
+		_ = f.apply(changes[10*i:][:1], historyPoint{Revision: f.Snapshot().Revision() + 1})
 	}
 	runtime.ReadMemStats(&after)
 	if size := (after.TotalAlloc - before.TotalAlloc) / 1000; size > uint64(len(changes)) {

@@ -6,6 +6,7 @@ import "fmt"
 type cachedSettings struct {
 	Revision uint64          `json:"revision"`
 	Entries  []cachedSetting `json:"entries"`
+	Seen     historyPoint    `json:"seen"` // missing before 0.6.0
 }
 
 type cachedSetting struct {
@@ -22,7 +23,7 @@ func (f *Settings) cacheContents() (any, instant) {
 	if isCached {
 		return nil, instant{}
 	}
-	data := cachedSettings{Revision: snapshot.revision}
+	data := cachedSettings{Revision: snapshot.revision, Seen: snapshot.seen}
 	for _, key := range snapshot.Keys() {
 		s := snapshot.values.find(key)
 		data.Entries = append(data.Entries, cachedSetting{blob(key), blob(s.value), s.revision})
@@ -30,16 +31,26 @@ func (f *Settings) cacheContents() (any, instant) {
 	return data, currentAt
 }
 
-// loadCache publishes the settings of the cache file. No other goroutine may use the settings yet.
-func (f *Settings) loadCache() error {
+func (f *Settings) readCache() (s Snapshot, currentAt instant, err error) {
 	var data cachedSettings
-	currentAt, err := f.cache.load(&data)
-	if err != nil {
-		return err
+	if currentAt, err = f.cache.load(&data); err != nil {
+		return s, currentAt, err
 	}
-	s := Snapshot{revision: data.Revision, scope: f.latest.scope}
+	if data.Seen.Revision == 0 {
+		data.Seen.Revision = data.Revision
+	}
+	s = Snapshot{revision: data.Revision, scope: f.latest.scope, seen: data.Seen}
 	for _, e := range data.Entries {
 		s.values = s.values.with(&setting{key: string(e.Key), value: string(e.Value), revision: e.Revision})
+	}
+	return s, currentAt, nil
+}
+
+// loadCache publishes the settings of the cache file. No other goroutine may use the settings yet.
+func (f *Settings) loadCache() error {
+	s, currentAt, err := f.readCache()
+	if err != nil {
+		return err
 	}
 	if s.converted, err = f.validate.run(s); err != nil {
 		return fmt.Errorf("the cached settings are invalid: %w", err)

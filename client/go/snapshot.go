@@ -21,6 +21,7 @@ type Snapshot struct {
 	revision uint64
 	values   *tree
 	scope    *scope
+	seen     historyPoint // of the last read or change
 
 	converted  any         // the result of the validation function
 	validation *validation // set only in the argument of the validation function

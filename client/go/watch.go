@@ -27,6 +27,14 @@ type position struct {
 	epoch, clusterID uint64
 }
 
+// A historyPoint identifies a revision in one history. An epoch of 0 is unknown.
+type historyPoint struct {
+	Revision uint64 `json:"revision"`
+	Epoch    uint64 `json:"epoch"`
+}
+
+func (p position) last() historyPoint { return historyPoint{p.next - 1, p.epoch} }
+
 // A Watch delivers every revision of a range of keys, once and in order. The watch moves to another member
 // when its member fails.
 type Watch struct{ feed feed[Revision] }
@@ -43,7 +51,7 @@ func (c *Client) Watch(ctx context.Context, keys Range, from uint64) (*Watch, er
 }
 
 // deliver splits changes into revisions. It queues all of them, because the position has already advanced.
-func (w *Watch) deliver(changes []Change, _ uint64) (err error) {
+func (w *Watch) deliver(changes []Change, _ historyPoint) (err error) {
 	for len(changes) > 0 {
 		n, bytes, number := 0, 0, changes[0].ModRevision
 		for ; n < len(changes) && changes[n].ModRevision == number; n++ {
@@ -65,7 +73,7 @@ func (w *Watch) Close() { w.feed.close() }
 
 // ofKeys makes the watch pass whole revisions to deliver, together with the revision up to which nothing is
 // missing.
-func (w *watch) ofKeys(keys Range, at position, opened func(), deliver func([]Change, uint64) error) {
+func (w *watch) ofKeys(keys Range, at position, opened func(), deliver func([]Change, historyPoint) error) {
 	var pending []Change
 	var pendingBytes int
 	w.kind = "keys"
@@ -95,7 +103,7 @@ func (w *watch) ofKeys(keys Range, at position, opened func(), deliver func([]Ch
 			if complete := pending; !e.More {
 				at.next, at.epoch = uint64(e.NextRevision), uint64(e.Epoch)
 				pending, pendingBytes = nil, 0
-				return deliver(complete, at.next-1)
+				return deliver(complete, at.last())
 			}
 		}
 		return nil

@@ -2,7 +2,8 @@
 import { Cache } from "./cache.js";
 import type { Core } from "./core.js";
 import { Entries } from "./entries.js";
-import { hasCode, invalid, messageOf, type RejectedError } from "./errors.js";
+import { hasCode, invalid, messageOf, RejectedError } from "./errors.js";
+import { UNKNOWN_METHOD } from "./failure.js";
 import { fromEntry, readRange, toEntry } from "./keys.js";
 import { Listener } from "./listener.js";
 import { type Copy, Reporter, Snapshot, validateCopy, Values } from "./snapshot.js";
@@ -37,15 +38,21 @@ export const followChecks =
 /** A move to another member is shorter, and does not make the settings stale. */
 const STALE_AFTER_MS = 3000;
 
+/** A revision in one history. The epoch "0" is unknown. */
+interface Seen { readonly revision: string; readonly epoch: string }
+
 interface Version {
   readonly copy: Copy;
+  /** Where the cluster had this copy. It is undefined only before the first copy. */
+  readonly seen?: Seen;
   /** When the copy was last known to be current. It is undefined until a newer copy arrives. */
   currentAt?: Instant;
   readonly isCached?: boolean;
 }
 
 interface Published<T> { readonly version: Version; readonly value: T }
-interface Stored { readonly revision: Int64; readonly entries: KeyValue[] }
+/** Files from before 0.6.0 do not have `seen`. */
+interface Stored { readonly revision: Int64; readonly entries: KeyValue[]; readonly seen?: Seen | undefined }
 
 /**
  * A copy of the keys under a prefix that stays current. The copy never shows a part of a transaction,
@@ -65,6 +72,8 @@ export class Settings<T = unknown> extends Values implements Disposable {
   #position: Position | undefined;
   #published: Published<T>;
   #rejection: Error | undefined;
+  /** True while the cluster has lost its data and has no keys. `#latest` is then not replaced. */
+  #isKept = false;
 
   private constructor(core: Core, prefix: string, { validate, onChange, cacheFile }: FollowOptions<T>) {
     super();
@@ -118,9 +127,12 @@ export class Settings<T = unknown> extends Values implements Disposable {
     return this.#published.version.currentAt?.elapsedMs() ?? this.#subscription.ageMs;
   }
 
-  /** True while an update is rejected, while the values come from the cache file, and during an outage. */
+  /**
+   * True while an update is rejected, while the values come from the cache file, while the cluster has lost
+   * them, and during an outage.
+   */
   get stale(): boolean {
-    if (this.#rejection || this.#published.version.isCached) return true;
+    if (this.#rejection || this.#isKept || this.#published.version.isCached) return true;
     return !this.#subscription.isLive && this.ageMs > STALE_AFTER_MS;
   }
 
@@ -150,6 +162,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
       if (!hasCode(error, "unavailable")) throw error;
       return this.#startFromCache(error as RejectedError);
     }
+    if (this.#isKept) return;
     await this.#publishIfValid(this.#latest);
     if (!this.#rejection) return;
     const message = `the settings under "${this.#prefix}" are invalid: ${messageOf(this.#rejection)}`;
@@ -161,22 +174,51 @@ export class Settings<T = unknown> extends Values implements Disposable {
     await this.#cache.load(cause, async (stored, currentAt) => {
       const entries = Entries.from(stored.entries.map(toEntry));
       const copy = { ...this.#latest.copy, revision: BigInt(stored.revision), entries };
-      this.#publish({ copy, currentAt, isCached: true }, await this.#valueOf(copy));
+      this.#publish({ copy, seen: seenOf(stored), currentAt, isCached: true }, await this.#valueOf(copy));
     });
   }
 
   async #read(limits: Limits): Promise<Position> {
     const { revision, epoch, entries } = await readRange(this.#core.rpc, range(this.#prefix, true), limits);
-    this.#advance(revision, Entries.from(entries));
+    const position = { startRevision: revision + 1n, epoch };
+    const isKept = entries.length === 0 && await this.#keepIfLost(limits);
+    if (!isKept) this.#advance(revision, Entries.from(entries), position);
     this.#subscription.confirm();
     this.#cache?.readSucceeded();
-    return this.#position = { startRevision: revision + 1n, epoch };
+    return this.#position = position;
+  }
+
+  /** After an empty read, keeps the last settings if the cluster has lost its data. */
+  async #keepIfLost(limits: Limits): Promise<boolean> {
+    const { version } = this.#published;
+    const stored = version.seen ? undefined : await this.#cache?.peek();
+    const seen = stored ? seenOf(stored) : this.#latest.seen ?? version.seen;
+    if (!seen || (stored?.entries.length ?? version.copy.entries.size) === 0) return false;
+    const { lost, restored } = await this.#core.rpc.call("cluster/compareHistory", { seen }, limits)
+      .catch((error: unknown) => {
+        if (!(error instanceof RejectedError && error.reason === UNKNOWN_METHOD)) throw error;
+        return { lost: false, restored: false };
+      });
+    // Without an epoch, the loss shows only until the new history reaches the revision.
+    if (this.#isKept) return lost || (seen.epoch === "0" && !restored);
+    if (!lost) return false;
+    const { warn } = this.#core.config;
+    warn(`the cluster has lost its data and has no key under "${this.#prefix}"; keeping the last settings `
+      + "until you restore a backup or write a key there");
+    try {
+      if (stored) await this.#startFromCache(invalid("the cluster has no settings"));
+    } catch (error) {
+      warn(messageOf(error));
+      return false;
+    }
+    this.#latest.currentAt ??= new Instant(this.#subscription.ageMs);
+    return this.#isKept = true;
   }
 
   async #readAgain(): Promise<Position> {
     this.#position = undefined;
     const position = await this.#read(this.#core.limits(this.#scope.signal));
-    this.#submitLatest();
+    if (!this.#isKept) this.#submitLatest();
     return position;
   }
 
@@ -184,7 +226,9 @@ export class Settings<T = unknown> extends Values implements Disposable {
     if (this.#cache?.isDenied) this.#position = undefined; // Only a successful read restores the file.
     const position = this.#position ?? await this.#readAgain();
     try {
-      const source = keyChanges(range(this.#prefix, true), position, (changes) => { this.#apply(changes); });
+      const source = keyChanges(range(this.#prefix, true), position, (changes) => {
+        this.#apply(changes, position);
+      });
       await this.#subscription.run(source, this.#scope.signal);
     } catch (error) {
       if (!hasCode(error, "compacted", "history_changed", "future_revision")) throw error;
@@ -192,16 +236,19 @@ export class Settings<T = unknown> extends Values implements Disposable {
     }
   }
 
-  #apply(changes: Change[]): void {
+  #apply(changes: Change[], position: Position): void {
     const last = changes.at(-1);
     if (!last) return;
-    this.#advance(last.entry.modRevision, this.#latest.copy.entries.with(changes));
+    const base = this.#isKept ? Entries.from([]) : this.#latest.copy.entries;
+    this.#advance(last.entry.modRevision, base.with(changes), position);
     this.#submitLatest();
   }
 
-  #advance(revision: bigint, entries: Entries): void {
-    this.#latest.currentAt = new Instant(this.#subscription.ageMs);
-    this.#latest = { copy: { ...this.#latest.copy, revision, entries } };
+  #advance(revision: bigint, entries: Entries, { startRevision = 1n, epoch = 0n }: Position): void {
+    const seen = { revision: String(startRevision - 1n), epoch: String(epoch) };
+    this.#latest.currentAt ??= new Instant(this.#subscription.ageMs);
+    this.#latest = { copy: { ...this.#latest.copy, revision, entries }, seen };
+    this.#isKept = false;
   }
 
   #submitLatest(): void {
@@ -230,10 +277,14 @@ export class Settings<T = unknown> extends Values implements Disposable {
     this.#onChange?.update(this.#published);
     if (version.isCached) return;
     this.#rejection = undefined;
-    this.#cache?.store(() => ({ data: toStored(version.copy), ageMs: this.ageMs }));
+    this.#cache?.store(() => ({ data: toStored(version), ageMs: this.ageMs }));
   }
 }
 
-function toStored({ revision, entries }: Copy): Stored {
-  return { revision: String(revision), entries: Array.from(entries.values(), fromEntry) };
+function toStored({ copy: { revision, entries }, seen }: Version): Stored {
+  return { revision: String(revision), entries: Array.from(entries.values(), fromEntry), seen };
+}
+
+function seenOf({ seen, revision }: Stored): Seen {
+  return seen ?? { revision: String(revision), epoch: "0" };
 }

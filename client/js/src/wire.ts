@@ -53,6 +53,7 @@ export interface InstanceChange { instance: Instance; removed: boolean; unroutab
 /** The response of each method. */
 export interface Responses {
   "auth/logIn": { token: string };
+  "cluster/compareHistory": { lost: boolean; restored: boolean };
   "config/delete": { deleted: Int64 };
   "config/get": { revision: Int64; epoch: Int64; entries: KeyValue[]; next?: { get: object } };
   "config/put": { revision: Int64 };

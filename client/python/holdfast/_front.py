@@ -202,7 +202,7 @@ class BaseSettings(Handle[KeyView], TypedMapping):
 
     @property
     def stale(self) -> bool:
-        """True if the copy comes from the cache file, an update was rejected, or an outage has lasted for 3 s."""
+        """True for a copy from the cache file, after a rejected update or a loss of data, and 3 s into an outage."""
         self._resource.core.current()  # for a fork that ran no hooks
         return self._resource.is_stale()
 

@@ -1,6 +1,7 @@
 """Reads, writes and watches keys."""
 from __future__ import annotations
 
+import contextlib
 import itertools
 from collections.abc import Callable
 from typing import NamedTuple
@@ -15,6 +16,7 @@ from ._options import Path
 from ._runtime import Loop
 from ._settings import Scope, Snapshot, StoredValue
 from ._subscription import Feed, View
+from ._transport import UNKNOWN_METHOD
 from ._values import seconds
 from ._waiting import Backoff
 
@@ -29,6 +31,9 @@ class Position(NamedTuple):
     revision: int
     epoch: int = 0
     cluster_id: int = 0
+
+    def seen(self) -> Json:
+        return {"revision": self.revision, "epoch": self.epoch}
 
 
 async def _read(core: Core, keys: Json, deadline: float) -> tuple[Listing, Position]:
@@ -158,6 +163,7 @@ class KeyView(View[Snapshot]):
         super().__init__(core, f"the copy of {prefix!r}", on_change, cache, loop)
         self._scope = Scope(prefix.decode(errors="surrogateescape") if isinstance(prefix, bytes) else prefix)
         self._copy: Snapshot | None = None  # the cluster's keys, which are never taken from the cache file
+        self._withheld: Snapshot | None = None  # the empty read of a cluster that has lost its data
         self._assembler = _Assembler(self._keys, None)
         # Set after the state, so that a child that was forked between the two repeats changes and misses none.
         self._position: Position | None = None
@@ -165,26 +171,80 @@ class KeyView(View[Snapshot]):
     def is_stale(self) -> bool:
         stream = self.stream
         is_live = stream and stream.has_leader and self.is_settled and self._outdated_since is None
-        return self._is_from_cache or (not is_live and self.age() > _STALE_AGE)
+        return self._is_from_cache or self._withheld is not None or (not is_live and self.age() > _STALE_AGE)
 
     def _encode(self, state: Snapshot) -> Json:
-        return {"revision": state.revision, "entries": dict(state)}
+        return {"revision": state.revision, "entries": dict(state), "seen": state._seen}
 
     def _decode(self, data: Json) -> Snapshot:
+        return self._cached_copy(data)
+
+    def _cached_copy(self, data: Json) -> Snapshot:
         values = {key: StoredValue(text) for key, text in data["entries"].items()}
-        return Snapshot(values, data["revision"], self._scope)
+        seen = data.get("seen") or Position(data["revision"]).seen()  # missing before 0.6.0
+        return Snapshot(values, data["revision"], self._scope, seen)
+
+    async def _await_open(self, deadline: float) -> None:
+        await self._await_read(deadline)
+        await super()._await_open(deadline)
+
+    async def _await_read(self, deadline: float) -> None:
+        """Waits for the first read, and starts from the cache file if the cluster has lost its data."""
+        if not await self.changed.until(lambda: self._copy is not None or self._withheld is not None or self.error,
+                                        deadline):
+            raise unavailable(self._last_failure)
+        try:
+            if self._withheld is not None:
+                await self._start_from_cache(unavailable("the cluster has no settings"))
+        except RejectedError as error:
+            if self._withheld is not None and not self.error:
+                self.core.runtime.warn(error.message)
+                self._receive(self._withheld)
+
+    def _receive(self, copy: Snapshot) -> None:
+        self._copy, self._withheld = copy, None
+        self._update(copy)
 
     def _update(self, copy: Snapshot) -> None:
-        self._copy = copy
         self.publish_confirmed(copy)
+
+    async def _has_lost_settings(self) -> bool:
+        """Returns whether an empty read is the result of a loss of the cluster's data."""
+        last = self.state if self.is_open else None
+        if last is None and self._cache:
+            with contextlib.suppress(Exception):  # An unusable file has no settings to keep.
+                last = self._cached_copy((await self.core.runtime.in_thread(self._cache.load))[0])
+        if not last:
+            return False
+        seen = (last if self._copy is None else self._copy)._seen
+        try:
+            history = await self.core.transport.call("cluster/compareHistory", {"seen": seen})
+        except RejectedError as error:
+            if error.reason != UNKNOWN_METHOD:
+                raise
+            history = {"lost": False, "restored": False}
+        # Without an epoch, the loss shows only until the new history reaches the revision.
+        return history["lost"] or (self._withheld is not None and not seen["epoch"] and not history["restored"])
+
+    def _withhold(self, empty: Snapshot) -> None:
+        if self._withheld is None:
+            self.core.runtime.warn(f"the cluster has lost its data and has no key under {self._scope.prefix!r}; "
+                                   "keeping the last settings until you restore a backup or write a key there")
+        self._withheld = empty
+        self.changed.notify()
 
     async def prepare(self) -> None:
         if self._position is None:
             listing, position = await _read(self.core, self._keys, self.core.transport.deadline())
             values = {entry.key: StoredValue(entry.text) for entry in listing}
+            copy = Snapshot(values, listing.revision, self._scope, position.seen())
+            is_lost = not values and await self._has_lost_settings()
             self._outdated_since = now() - self.age()  # The read does not confirm the published state.
             self._confirmed = now()
-            self._update(Snapshot(values, listing.revision, self._scope))
+            if is_lost:
+                self._withhold(copy)
+            else:
+                self._receive(copy)
             self._position = position
 
     def request(self) -> Json:
@@ -193,8 +253,9 @@ class KeyView(View[Snapshot]):
 
     def on_event(self, name: str, event: Json, size: int) -> None:
         if changes := self._assembler.add(name, event, size):
-            assert self._copy is not None
-            self._update(self._copy._with(changes))
+            base = self._copy if self._withheld is None else self._withheld
+            assert base is not None and self._assembler.position
+            self._receive(base._with(changes, self._assembler.position.seen()))
         self._position = self._assembler.position
         super().on_event(name, event, size)
 

@@ -5,7 +5,7 @@ from abc import abstractmethod
 from collections.abc import Callable, ItemsView, Iterable, Iterator, Mapping, ValuesView
 from typing import Generic, TypeVar
 
-from ._model import Change
+from ._model import Change, Json
 from ._runtime import logger
 from ._values import parse_bool, parse_duration, parse_float, parse_int, parse_str
 
@@ -110,10 +110,11 @@ class TypedMapping(Mapping[str, str]):
 class Snapshot(TypedMapping):
     """The keys under a prefix at one revision."""
 
-    def __init__(self, values: dict[str, StoredValue], revision: int, scope: Scope) -> None:
+    def __init__(self, values: dict[str, StoredValue], revision: int, scope: Scope, seen: Json) -> None:
         self._scope = scope
         self._values = values
         self._revision = revision
+        self._seen = seen  # the revision and the epoch at which the cluster had these keys
 
     def snapshot(self) -> Snapshot:
         return self
@@ -123,7 +124,7 @@ class Snapshot(TypedMapping):
             self._scope.check(key)
         return value
 
-    def _with(self, changes: Iterable[Change]) -> Snapshot:
+    def _with(self, changes: Iterable[Change], seen: Json) -> Snapshot:
         values, revision = dict(self._values), self._revision
         for change in changes:
             revision = change.entry.mod_revision
@@ -131,10 +132,11 @@ class Snapshot(TypedMapping):
                 values.pop(change.entry.key, None)
             else:
                 values[change.entry.key] = StoredValue(change.entry.text)
-        return Snapshot(values, revision, self._scope)
+        return Snapshot(values, revision, self._scope, seen)
 
     def _validated(self, validate: Callable[[Snapshot], T]) -> ValidatedSnapshot[T]:
-        return ValidatedSnapshot(self, validate(_StrictSnapshot(self._values, self._revision, self._scope)))
+        strict = _StrictSnapshot(self._values, self._revision, self._scope, self._seen)
+        return ValidatedSnapshot(self, validate(strict))
 
 
 class _StrictSnapshot(Snapshot):
@@ -153,5 +155,5 @@ class ValidatedSnapshot(Snapshot, Generic[T]):
     """A snapshot that the validation function has accepted. `value` is the function's result."""
 
     def __init__(self, source: Snapshot, value: T) -> None:
-        super().__init__(source._values, source._revision, source._scope)
+        super().__init__(source._values, source._revision, source._scope, source._seen)
         self.value = value

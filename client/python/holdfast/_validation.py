@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._core import Core
-from ._errors import invalid, unavailable
+from ._errors import invalid
 from ._keys import KeyView
 from ._model import Json
 from ._options import Path
@@ -39,9 +39,8 @@ class ValidatedView(KeyView):
         self.core.runtime.spawn(self._check_changes())
 
     async def _await_open(self, deadline: float) -> None:
-        if not await self.changed.until(lambda: self._copy is not None or self.error, deadline):
-            raise unavailable(self._last_failure)
-        if not self.error:
+        await self._await_read(deadline)
+        if not self.error and not self.is_open:
             await self._check_copy()
         if self.error:
             raise self.error
@@ -53,7 +52,6 @@ class ValidatedView(KeyView):
     def _update(self, copy: Snapshot) -> None:
         if self._outdated_since is None:
             self._outdated_since = self.confirmed
-        self._copy = copy
         self.changed.notify()
 
     async def _check_changes(self) -> None:
@@ -74,7 +72,8 @@ class ValidatedView(KeyView):
             return
         if isinstance(verdict, Snapshot):
             self.rejection = None
-            self.publish_confirmed(verdict, outdated_since=None if copy is self._copy else confirmed)
+            is_current = copy is self._copy and self._withheld is None
+            self.publish_confirmed(verdict, outdated_since=None if is_current else confirmed)
         else:
             self.rejection = verdict
             self.core.runtime.warn(f"rejected the settings under {self._scope.prefix!r} at revision {copy.revision}: "

@@ -27,14 +27,16 @@ final class Follower<T> {
 
     private static final class Copy<T> {
         private final Snapshot snapshot;
+        private final Keys.Seen seen;
         private final boolean isCached;
         /** Set before the copy is published. */
         private T value;
         /** Null while this copy is the latest. */
         private volatile Timestamp currentUntil;
 
-        Copy(Snapshot snapshot, boolean isCached) {
+        Copy(Snapshot snapshot, Keys.Seen seen, boolean isCached) {
             this.snapshot = snapshot;
+            this.seen = seen;
             this.isCached = isCached;
         }
     }
@@ -55,6 +57,8 @@ final class Follower<T> {
     /** The last malformed revision that was logged for each key. */
     private final Map<String, Long> reported = new ConcurrentHashMap<>();
     private volatile Copy<T> latest;
+    /** Set while the cluster has lost its data and has no keys. The latest copy is then not replaced. */
+    private volatile boolean isKept;
     private volatile State<T> state = new State<>(null, null);
 
     Follower(Core core, String prefix, FollowOptions options, Validator<T> validator) {
@@ -99,7 +103,7 @@ final class Follower<T> {
 
     boolean isStale() {
         State<T> now = state;
-        return now.rejection() != null || now.published().isCached || subscription.ended().isDone()
+        return now.rejection() != null || now.published().isCached || isKept || subscription.ended().isDone()
                 || currentAt(now.published()).elapsedMillis() > STALE_MILLIS;
     }
 
@@ -127,7 +131,9 @@ final class Follower<T> {
             return;
         }
         try {
-            publish(validate(latest));
+            if (!isKept) {
+                publish(validate(latest));
+            }
         } catch (RejectedException e) {
             if (e.getCause() instanceof InterruptedException interruption) {
                 throw interruption;
@@ -141,16 +147,51 @@ final class Follower<T> {
 
     private void restart() throws InterruptedException {
         Keys.Read read = read(core.deadline());
-        submitLatest();
+        if (!isKept) {
+            submitLatest();
+        }
         watchAfter(read);
     }
 
     private Keys.Read read(Deadline deadline) throws InterruptedException {
         Keys.Read read = new Keys(core, deadline).read(range);
-        replaceLatest(snapshotOf(read.revision(), read.entries()));
+        if (!read.entries().isEmpty() || !keepIfLost(deadline)) {
+            var seen = new Keys.Seen(read.revision(), read.epoch());
+            replaceLatest(snapshotOf(read.revision(), read.entries()), seen);
+        }
         subscription.markCurrent();
         cache.ifPresent(CacheWriter::readSucceeded);
         return read;
+    }
+
+    /** After an empty read, keeps the last settings if the cluster has lost its data. */
+    private boolean keepIfLost(Deadline deadline) throws InterruptedException {
+        boolean isStart = state.published() == null;
+        Copy<T> last = isStart ? peekCache() : state.published();
+        if (last == null || last.snapshot.entries().isEmpty()) {
+            return false;
+        }
+        Keys.Seen seen = Objects.requireNonNullElse(latest, last).seen;
+        Json history = new Keys(core, deadline).compareHistory(seen);
+        if (isKept) { // Without an epoch, the loss shows only until the new history reaches the revision.
+            return history.flag("lost") || seen.epoch() == 0 && !history.flag("restored");
+        }
+        if (!history.flag("lost")) {
+            return false;
+        }
+        core.lanes().log(Level.WARNING, "the cluster has lost its data and has no key under \"" + prefix
+                + "\"; keeping the last settings until you restore a backup or write a key there");
+        if (isStart) {
+            try {
+                startFromCache(new RejectedException("unavailable", "the cluster has no settings"));
+            } catch (RejectedException e) {
+                core.lanes().log(Level.WARNING, e.detail());
+                return false;
+            }
+        }
+        outdateLatest();
+        isKept = true;
+        return true;
     }
 
     private void readFailed(RejectedException error) {
@@ -161,23 +202,29 @@ final class Follower<T> {
         subscription.start("keys", new KeyFeed(subscription, range, read, this::apply));
     }
 
-    private void apply(List<Revision> revisions) {
-        SortedMap<String, Entry> entries = new TreeMap<>(latest.snapshot.entries());
+    private void apply(List<Revision> revisions, Keys.Seen seen) {
+        SortedMap<String, Entry> entries =
+                isKept ? new TreeMap<>() : new TreeMap<>(latest.snapshot.entries());
         for (Revision revision : revisions) {
             for (Change change : revision.changes()) {
                 entries.compute(change.key(), (key, old) -> change.deleted() ? null : change.entry());
             }
         }
         long last = revisions.get(revisions.size() - 1).number();
-        replaceLatest(new Snapshot(prefix, last, entries, this::logMalformed));
+        replaceLatest(new Snapshot(prefix, last, entries, this::logMalformed), seen);
         submitLatest();
     }
 
-    private void replaceLatest(Snapshot snapshot) {
-        if (latest != null) {
+    private void replaceLatest(Snapshot snapshot, Keys.Seen seen) {
+        outdateLatest();
+        latest = new Copy<>(snapshot, seen, false);
+        isKept = false;
+    }
+
+    private void outdateLatest() {
+        if (latest != null && latest.currentUntil == null) {
             latest.currentUntil = subscription.currentAt();
         }
-        latest = new Copy<>(snapshot, false);
     }
 
     /** A validator is application code, so it must not run on the stream's thread. */
@@ -225,12 +272,9 @@ final class Follower<T> {
     private void startFromCache(RejectedException error) {
         CacheFile file = cache.orElseThrow(() -> error).file();
         try {
-            CacheFile.Contents contents = file.read();
-            List<Entry> entries = contents.data().list("entries").stream().map(Entry::from).toList();
-            var copy = new Copy<T>(snapshotOf(contents.data().number("revision"), entries), true);
-            copy.currentUntil = contents.currentAt();
+            Copy<T> copy = readCache(file);
             publish(validate(copy));
-            file.logStart(contents.currentAt());
+            file.logStart(copy.currentUntil);
         } catch (IOException e) {
             throw file.explain(error, e);
         } catch (RejectedException e) {
@@ -238,9 +282,29 @@ final class Follower<T> {
         }
     }
 
+    /** Returns null without a usable file. */
+    private Copy<T> peekCache() {
+        try {
+            return cache.isPresent() ? readCache(cache.get().file()) : null;
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
+    private Copy<T> readCache(CacheFile file) throws IOException {
+        CacheFile.Contents contents = file.read();
+        Json data = contents.data();
+        Json seen = data.has("seen") ? data.get("seen") : data; // Before 0.6.0, a file had only a revision.
+        List<Entry> entries = data.list("entries").stream().map(Entry::from).toList();
+        var copy = new Copy<T>(snapshotOf(data.number("revision"), entries),
+                new Keys.Seen(seen.number("revision"), seen.number("epoch")), true);
+        copy.currentUntil = contents.currentAt();
+        return copy;
+    }
+
     private Optional<CacheFile.Contents> contents() {
         return Optional.ofNullable(state.published()).filter(copy -> !copy.isCached).map(copy -> {
-            Json data = Json.object().put("revision", copy.snapshot.revision())
+            Json data = Json.object().put("revision", copy.snapshot.revision()).put("seen", copy.seen.json())
                     .put("entries", copy.snapshot.entries().values().stream().map(Entry::json).toList());
             return new CacheFile.Contents(data, currentAt(copy));
         });

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
@@ -14,8 +14,8 @@ final class KeyFeed implements Feed.Listener {
     private static final long PROGRESS_MILLIS = 5000;
 
     private final Subscription subscription;
-    /** Receives complete revisions in order. */
-    private final Consumer<List<Revision>> sink;
+    /** Receives complete revisions in order, and the position after them. */
+    private final BiConsumer<List<Revision>, Keys.Seen> sink;
     private final Json range;
     private final List<Change> incomplete = new ArrayList<>();
     private long nextRevision;
@@ -24,7 +24,8 @@ final class KeyFeed implements Feed.Listener {
     private long clusterId;
 
     /** Starts at a revision, or with the next change if the revision is 0. */
-    KeyFeed(Subscription subscription, Json range, long firstRevision, Consumer<List<Revision>> sink) {
+    KeyFeed(Subscription subscription, Json range, long firstRevision,
+            BiConsumer<List<Revision>, Keys.Seen> sink) {
         this.subscription = subscription;
         this.sink = sink;
         this.range = range;
@@ -32,7 +33,8 @@ final class KeyFeed implements Feed.Listener {
     }
 
     /** Continues after a read. */
-    KeyFeed(Subscription subscription, Json range, Keys.Read read, Consumer<List<Revision>> sink) {
+    KeyFeed(Subscription subscription, Json range, Keys.Read read,
+            BiConsumer<List<Revision>, Keys.Seen> sink) {
         this(subscription, range, read.revision() + 1, sink);
         epoch = read.epoch();
         knowsHistory = true;
@@ -55,7 +57,7 @@ final class KeyFeed implements Feed.Listener {
     private static Watch<Revision> start(Core core, Subscription subscription, Json range, long first) {
         var watch = new Watch<Revision>(core, subscription);
         subscription.start("keys", new KeyFeed(subscription, range, first,
-                revisions -> revisions.forEach(revision -> watch.add(revision, bytesOf(revision)))));
+                (revisions, seen) -> revisions.forEach(revision -> watch.add(revision, bytesOf(revision)))));
         return watch;
     }
 
@@ -108,7 +110,7 @@ final class KeyFeed implements Feed.Listener {
         nextRevision = data.number("nextRevision");
         epoch = data.number("epoch");
         if (!revisions.isEmpty()) {
-            sink.accept(revisions);
+            sink.accept(revisions, new Keys.Seen(nextRevision - 1, epoch));
         }
     }
 }

@@ -11,6 +11,13 @@ final class Keys {
     record Read(List<Entry> entries, long revision, long epoch) {
     }
 
+    /** A revision in one history. An epoch of 0 is unknown. */
+    record Seen(long revision, long epoch) {
+        Json json() {
+            return Json.object().put("revision", revision).put("epoch", epoch);
+        }
+    }
+
     private final Core core;
     private final Deadline deadline;
 
@@ -51,6 +58,19 @@ final class Keys {
                 entries.clear();
                 request = first;
             }
+        }
+    }
+
+    /** Returns the flags "lost" and "restored". A member before 0.6.0 sets neither. */
+    Json compareHistory(Seen seen) throws InterruptedException {
+        Json request = Json.object().put("seen", seen.json());
+        try {
+            return new Call(core, Call.Kind.READ, "cluster/compareHistory", request).run(deadline);
+        } catch (RejectedException e) {
+            if (!e.is("invalid_argument")) {
+                throw e;
+            }
+            return Json.object();
         }
     }
 

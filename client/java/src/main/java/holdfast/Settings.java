@@ -28,7 +28,8 @@ public class Settings extends Values implements AutoCloseable {
 
     /**
      * Returns whether the copy may be out of date. That is the case if the copy comes from the cache file,
-     * if its {@link #age} is above 3 s, if the validator has rejected the latest update, and after closing.
+     * if its {@link #age} is above 3 s, if the validator has rejected the latest update, if the cluster has
+     * lost its data and has no key under the prefix, and after closing.
      */
     public final boolean isStale() {
         return follower.isStale();
