@@ -20,8 +20,8 @@ namespace holdfast::cli {
 class FollowedServices {
  public:
   /// `timeout` limits the wait for the list of all services.
-  FollowedServices(client::Client& client, InstanceCache cache, std::chrono::milliseconds timeout)
-      : client_(client), cache_(std::move(cache)), timeout_(timeout) {}
+  FollowedServices(client::Client& client, InstanceCache& cache, std::chrono::milliseconds timeout)
+      : client_(client), cache_(cache), timeout_(timeout) {}
 
   /// Whether an answer has changed or a watch has failed since the last call. Waits only for poll_readable().
   bool take_change();
@@ -54,7 +54,7 @@ class FollowedServices {
   void apply(std::vector<client::ServiceInstances> changed);
 
   client::Client& client_;
-  InstanceCache cache_;
+  InstanceCache& cache_;
   const std::chrono::milliseconds timeout_;
   std::map<std::string, Routable> routable_;
   /// Owners: this, and the resolvers' callbacks on the client's thread.

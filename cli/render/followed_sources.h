@@ -13,28 +13,36 @@ namespace holdfast::cli {
 
 /// The services and keys that templates need. A watch only signals that keys have changed. All keys are then
 /// read at one revision, so that no file reflects part of a transaction, and a gap in a watch loses nothing.
+/// If the cluster has lost its data and has none of the keys, the last keys stay in use.
 class FollowedSources {
  public:
   /// Sends no request yet.
   FollowedSources(client::Client& client, InstanceCache cache, std::chrono::milliseconds timeout)
-      : client_(client), services_(client, std::move(cache), timeout) {}
+      : client_(client), cache_(std::move(cache)), services_(client, cache_, timeout) {}
 
   /// Whether a source has changed or failed since the last call. Never waits.
   bool take_change();
   /// Reads until the answers cover `needed(answers)`, and from then on watches only those queries.
-  /// Errors: those of the first request that fails; it can be called again.
+  /// Errors: those of the first request that fails; it can be called again. kHistoryChanged if the cluster
+  /// has lost the keys that an earlier run has rendered.
   client::Result<Answers> read(const std::function<Queries(const Answers&)>& needed);
 
  private:
   void follow(Queries queries);
   client::Result<void> read_keys();
+  client::Result<void> accept_keys(std::map<std::string, std::string> keys, client::HistoryPosition position);
+  client::Result<void> check_missing_keys();
 
   client::Client& client_;
+  InstanceCache cache_;
   Queries queries_;
   FollowedServices services_;
   std::map<Query, std::optional<client::Watch>> watches_;  ///< of keys and prefixes
   std::map<std::string, std::string> keys_;
   bool are_keys_stale_ = false;
+  std::optional<client::HistoryPosition> seen_ = cache_.load_key_position();  ///< of the last read with keys
+  bool are_keys_lost_ = false;
+  bool is_rewritten_ = false;  ///< a watch has reported a change of a lost key, which may be deleted again
 };
 
 }  // namespace holdfast::cli

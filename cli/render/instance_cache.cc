@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <sstream>
 #include <system_error>
 
 #include "base/digest.h"
@@ -19,6 +20,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr const char* kServiceNamesFile = "services";
+constexpr const char* kKeyPositionFile = "keys.position";
 
 }  // namespace
 
@@ -60,6 +62,26 @@ void InstanceCache::save_service_names(const std::set<std::string>& names) {
   std::string text;
   for (const std::string& name : names) text += in_quotes(name) + "\n";
   if (const auto saved = replace_file(directory_ / kServiceNamesFile, text); !saved)
+    complain("cannot update the cache: " + saved.error().message);
+}
+
+std::optional<client::HistoryPosition> InstanceCache::load_key_position() const {
+  if (directory_.empty()) return std::nullopt;
+  std::istringstream text(read_file(directory_ / kKeyPositionFile, limits::kKiB).value_or(""));
+  client::HistoryPosition position;
+  if (text >> position.revision >> position.epoch) return position;
+  return std::nullopt;
+}
+
+void InstanceCache::save_key_position(const std::optional<client::HistoryPosition>& position) {
+  if (!is_usable()) return;
+  const std::filesystem::path file = directory_ / kKeyPositionFile;
+  if (!position) {
+    unlink(file.c_str());
+    return;
+  }
+  const std::string text = std::to_string(position->revision) + " " + std::to_string(position->epoch) + "\n";
+  if (const auto saved = replace_file(file, text); !saved)
     complain("cannot update the cache: " + saved.error().message);
 }
 

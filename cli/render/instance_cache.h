@@ -1,16 +1,19 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "holdfast/settings.h"
+
 namespace holdfast::cli {
 
 /// The directory in which `render` keeps the last known instances across a restart. It holds one resolver
-/// cache file (docs/internals/formats/resolver.md) for each service, and the file "services" with one quoted
-/// name per line. The directory is created on first use. If that fails, a warning is printed and nothing is
-/// cached.
+/// cache file (docs/internals/formats/resolver.md) for each service, the file "services" with one quoted
+/// name per line, and the file "keys.position" with a revision and its epoch. The directory is created on
+/// first use. If that fails, a warning is printed and nothing is cached.
 class InstanceCache {
  public:
   /// An empty path disables the cache.
@@ -23,6 +26,10 @@ class InstanceCache {
   /// The services that {{#services}} listed most recently.
   std::set<std::string> load_service_names();
   void save_service_names(const std::set<std::string>& names);
+
+  /// Where the cluster last had any of the templates' keys. Saving nullopt deletes the file.
+  std::optional<client::HistoryPosition> load_key_position() const;
+  void save_key_position(const std::optional<client::HistoryPosition>& position);
 
  private:
   bool is_usable();

@@ -43,7 +43,14 @@ void CacheWriter::data_changed() {
 void CacheWriter::source_failed(client::Errc code) {
   if (code != client::Errc::kPermissionDenied) return;
   const std::lock_guard guard(mutex_);
-  is_denied_ = is_closed_ = true;
+  if (!std::exchange(is_denied_, true)) needs_removal_ = true;
+  changed_.notify_one();
+}
+
+void CacheWriter::source_succeeded() {
+  const std::lock_guard guard(mutex_);
+  if (!std::exchange(is_denied_, false)) return;
+  is_unsaved_ = true;
   changed_.notify_one();
 }
 
@@ -60,30 +67,34 @@ void CacheWriter::close() {
     changed_.notify_one();
   }
   if (thread_.joinable()) thread_.join();
-  remove_if_denied();
+  if (const std::lock_guard guard(mutex_); !std::exchange(needs_removal_, false)) return;
+  remove_file();
 }
 
 void CacheWriter::run() {
   bool is_failing = false;
+  bool is_deleted = false;
+  const auto is_urgent = [this] { return needs_removal_ || is_closed_; };
   std::unique_lock guard(mutex_);
   for (bool is_last = false; !is_last;) {
-    changed_.wait_for(guard, kCacheRefresh, [this] { return is_unsaved_ || is_closed_; });
-    if (is_denied_) break;
+    changed_.wait_for(guard, kCacheRefresh, [&] { return is_unsaved_ || is_urgent(); });
+    const bool is_denied = is_denied_;
+    const bool removes = std::exchange(needs_removal_, false);
     is_last = is_closed_;
     is_unsaved_ = false;
     guard.unlock();
-    const Result<bool> saved = save_();
+    if (removes) remove_file();
+    is_deleted = is_deleted || removes;
+    const Result<bool> saved = is_denied ? Result<bool>(false) : save_(is_deleted);
+    is_deleted = is_deleted && !saved.value_or(false);
     if (!saved && !is_failing) warn_(saved.error().message);
     is_failing = !saved.has_value();
     guard.lock();
-    if (saved.value_or(true)) changed_.wait_for(guard, kBetweenCacheWrites, [this] { return is_closed_; });
+    if (saved.value_or(true)) changed_.wait_for(guard, kBetweenCacheWrites, is_urgent);
   }
-  guard.unlock();
-  remove_if_denied();
 }
 
-void CacheWriter::remove_if_denied() {
-  if (const std::lock_guard guard(mutex_); !std::exchange(is_denied_, false)) return;
+void CacheWriter::remove_file() {
   if (const auto removed = remove_envelope(path_); !removed) warn_(removed.error().message);
 }
 

@@ -15,8 +15,9 @@ namespace holdfast::sdk {
 /// does nothing. Thread: any, but start() and close() belong to the owner of the settings or the resolver.
 class CacheWriter {
  public:
-  /// Writes the file. Returns: false if the file needed no write.
-  using Save = std::function<Result<bool>()>;
+  /// Writes the file. `is_deleted`: a denial has deleted the last file. Returns: false if the file needed no
+  /// write.
+  using Save = std::function<Result<bool>(bool is_deleted)>;
 
   CacheWriter(const std::string& path, Save save, std::function<void(std::string)> warn);
 
@@ -25,9 +26,11 @@ class CacheWriter {
   /// Errors: kUnavailable.
   client::Result<void> start();
   void data_changed();
-  /// Reports a permanent failure of a read or a watch. If the permission was denied, the file is deleted and
-  /// never written again, because a restart during an outage would otherwise restore the access.
+  /// Reports a failure of a read or a watch. If the permission was denied, the file is deleted, because a
+  /// restart during an outage would otherwise restore the access.
   void source_failed(client::Errc code);
+  /// Writes the file again if a denial has deleted it.
+  void source_succeeded();
   /// Like source_failed(), for the first read. Rejected credentials also delete the file.
   void start_failed(client::Errc code);
   /// Waits for the last write or the deletion. Must be called before the destructor.
@@ -35,7 +38,7 @@ class CacheWriter {
 
  private:
   void run();
-  void remove_if_denied();
+  void remove_file();
 
   const std::string path_;
   const Save save_;
@@ -46,7 +49,8 @@ class CacheWriter {
   std::condition_variable changed_;
   // Guarded by mutex_.
   bool is_unsaved_ = false;
-  bool is_denied_ = false;  ///< until the file is deleted
+  bool is_denied_ = false;
+  bool needs_removal_ = false;
   bool is_closed_ = false;
 };
 

@@ -60,6 +60,7 @@ client::GetResult RangeCursor::advance(Page page) {
     count_ = result.count;
   }
   result.revision = revision_;
+  result.epoch = epoch_;
   result.count = count_;
   result.more = result.more && !result.entries.empty();  // an empty page cannot be followed by another
   read_ += result.entries.size();
@@ -204,6 +205,7 @@ client::GetResult read_found(schema::Config::Range::Reader range) {
   result.revision = range.getRevision();
   result.count = range.getCount();
   result.more = range.getMore();
+  result.epoch = range.getEpoch();
   const auto entries = range.getEntries();
   result.entries.reserve(entries.size());
   for (const auto entry : entries) {

@@ -45,6 +45,8 @@ class ConfigWatch : public Subscription {
   virtual bool deliver(std::vector<WatchItem> items) = 0;
   kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override;
   void unsubscribed() override;
+  /// The newest revision of which the watch has received anything.
+  session::WatchPosition::Seen position() const { return position_.seen(); }
 
  private:
   class Receiver;

@@ -2,6 +2,7 @@
 
 #include <kj/timer.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/calls/wire.h"
@@ -23,6 +24,10 @@ session::Retry fresh_retry(Instant deadline) {
 
 bool may_recover(Errc code) { return is_safe_to_retry(code) || is_unknown(code); }
 }  // namespace
+
+milliseconds pause_after_denial(milliseconds previous) {
+  return std::clamp<milliseconds>(previous * 2, std::chrono::seconds(1), std::chrono::seconds(5));
+}
 
 Subscription::Subscription(Engine& engine, std::uint64_t number, std::string what)
     : engine_(engine),
@@ -108,6 +113,7 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
           return std::move(handle.error());
         }
         served_since_ = now();
+        denial_pause_ = {};
         begun_ = true;
         if (beginning_.get() != nullptr) {
           beginning_->fulfill({});
@@ -142,6 +148,11 @@ kj::Promise<void> Subscription::again(Link* link, Error error) {
       (begun_ && engine_.login().awaits_rotation(error))) {
     error.code = Errc::kUnavailable;
     link = nullptr;  // the member is not to blame
+  }
+  if (begun_ && error.code == Errc::kPermissionDenied &&
+      outlasts_denial({error.code, what_ + ": " + error.message, {}})) {
+    denial_pause_ = pause_after_denial(denial_pause_);
+    return engine_.loop().timer().afterDelay(delay(denial_pause_)).then([this]() { return serve(); });
   }
   if (!may_recover(error.code)) {
     give_up(std::move(error));

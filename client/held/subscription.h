@@ -12,6 +12,9 @@
 
 namespace holdfast::sdk {
 
+/// The pause before a copy that was denied tries again. `previous` is zero after the first denial.
+milliseconds pause_after_denial(milliseconds previous);
+
 /// A watch as the service sees it, begun anew at another member whenever the one that served it fails. What
 /// is watched, and where it goes on, is the derived class's. Thread: the I/O thread.
 class Subscription : public Task {
@@ -34,6 +37,8 @@ class Subscription : public Task {
   virtual void unsubscribed() = 0;
   /// It is over for good: the user gets this after the events that came before.
   virtual void finish(Error error) = 0;
+  /// An open watch has lost its permission. Returns: true to keep trying instead of calling finish().
+  virtual bool outlasts_denial(const Error& /*error*/) { return false; }
 
   /// The member ends the watch.
   void ended(Error error);
@@ -56,6 +61,7 @@ class Subscription : public Task {
   IfUnavailable if_unavailable_ = IfUnavailable::kGiveUp;
   Instant sent_at_ = kNever;  ///< of the last request to a member
   Instant served_since_ = kNever;
+  milliseconds denial_pause_{0};
   session::Retry retry_;
   kj::Own<kj::PromiseFulfiller<Result<void>>> beginning_;  ///< null once begin() is done
   kj::Own<kj::PromiseFulfiller<Error>> member_ended_;

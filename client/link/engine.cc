@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <climits>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "client/calls/errors.h"
@@ -22,6 +23,31 @@ session::Endpoints initial_endpoints(const client::Options& options, std::uint64
   session::Endpoints endpoints(options.endpoints, jitter);
   if (options.random_first_endpoint) endpoints.start_at(static_cast<std::uint32_t>(seed));
   return endpoints;
+}
+
+/// The I/O thread renews leases, so the line is dropped instead of waiting for a full pipe.
+void print_warning(const std::string& message) {
+  pollfd output{STDERR_FILENO, POLLOUT, 0};
+  if (::poll(&output, 1, 0) != 1 || output.revents != POLLOUT) return;
+  const std::string line = ("holdfast: " + message).substr(0, PIPE_BUF - 1) + "\n";
+  [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
+}
+
+/// Logs an exception of the application's callback. Thread: the executor, which can outlive the engine.
+void run_callback(const std::function<void()>& callback,
+                  const std::function<void(const std::string&)>& on_warning) {
+  const auto failure_of = [](const auto& function) -> std::optional<std::string> {
+    try {
+      function();
+      return std::nullopt;
+    } catch (const std::exception& failure) {
+      return std::string("a callback threw an exception: ") + failure.what();
+    } catch (...) {
+      return "a callback threw an exception";
+    }
+  };
+  const auto failure = failure_of(callback);
+  if (failure && (!on_warning || failure_of([&] { on_warning(*failure); }))) print_warning(*failure);
 }
 
 /// Returns: a function that passes false and true to `listener` in turn. The value is chosen when the
@@ -98,12 +124,14 @@ void Engine::wake(std::shared_ptr<const Waiter> waiter) {
 }
 
 void Engine::notify(std::function<void()> callback) {
-  // In an event of its own: what it throws must not tear what called it.
+  // The callback runs in a later event, so that it cannot interrupt its caller.
   tasks_.add(kj::evalLater([this, callback = std::move(callback)]() mutable {
     if (options_.executor) {
-      options_.executor(std::move(callback));
+      options_.executor([callback = std::move(callback), on_warning = options_.on_warning] {
+        run_callback(callback, on_warning);
+      });
     } else {
-      callback();
+      run_callback(callback, options_.on_warning);
     }
   }));
 }
@@ -114,11 +142,7 @@ void Engine::warn(std::string message) {
   if (options_.on_warning) {
     return notify([on_warning = options_.on_warning, message = std::move(message)] { on_warning(message); });
   }
-  // This thread renews leases, so it drops the line instead of waiting for a full pipe.
-  pollfd output{STDERR_FILENO, POLLOUT, 0};
-  if (::poll(&output, 1, 0) != 1 || output.revents != POLLOUT) return;
-  const std::string line = ("holdfast: " + message).substr(0, PIPE_BUF - 1) + "\n";
-  [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
+  print_warning(message);
 }
 
 void Engine::availability_changed(std::string message) {

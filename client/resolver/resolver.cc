@@ -34,7 +34,7 @@ class ResolverState {
       : service_(std::move(service)),
         options_(std::move(options)),
         cache_(
-            options_.cache_file, [this] { return save_cache(); }, std::move(warn)),
+            options_.cache_file, [this](bool is_deleted) { return save_cache(is_deleted); }, std::move(warn)),
         picker_(options_, Random(static_cast<std::uint64_t>(now().time_since_epoch().count()))) {
     owner_.claim();
   }
@@ -76,6 +76,8 @@ class ResolverState {
     if (update.is_whole) current_at_ = asked_at;
     has_heard_ = true;
     is_served_ = is_confirmed_ = !is_stale;
+    error_.reset();  // only a denial is followed by another list
+    cache_.source_succeeded();
     cache_.data_changed();
     changed_.notify_all();
     if (used.basis == in_use_.basis && are_equal(used.instances, in_use_.instances)) return false;
@@ -88,11 +90,11 @@ class ResolverState {
     current_at_ = time;
   }
 
-  void cut_off(std::optional<client::Error> for_good = std::nullopt) {
-    if (for_good) cache_.source_failed(for_good->code);
+  void cut_off(std::optional<client::Error> why = std::nullopt) {
+    if (why) cache_.source_failed(why->code);
     const std::lock_guard guard(mutex_);
     is_served_ = false;
-    if (!error_) error_ = std::move(for_good);
+    if (why) error_ = std::move(why);
     changed_.notify_all();
   }
 
@@ -157,7 +159,8 @@ class ResolverState {
   }
 
   /// Returns: false if the file needed no write.
-  Result<bool> save_cache() {
+  Result<bool> save_cache(bool is_deleted) {
+    if (is_deleted) saved_.reset();
     std::unique_lock guard(mutex_);
     if (!is_confirmed_) return false;
     const Instant current_at = current_at_;
@@ -242,6 +245,11 @@ class ResolverTask final : public RegistryWatch {
   }
 
   void finish(Error error) override { state_->cut_off(to_public(std::move(error))); }
+
+  bool outlasts_denial(const Error& error) override {
+    state_->cut_off(to_public(error));
+    return true;
+  }
 
   /// A quiet watch and a hung member look the same, and Link::stalled() tells them apart only seconds later:
   /// the age counts from the last question that the member answered with a leader.

@@ -23,6 +23,31 @@ bool is_history_gap(Errc code) {
   return code == Errc::kCompacted || code == Errc::kHistoryChanged || code == Errc::kFutureRevision;
 }
 
+struct HistoryVerdict {
+  bool is_lost = false;
+  bool is_restored = false;
+};
+
+/// A member before 0.6.0 does not have the method, and then neither flag is set.
+kj::Promise<Result<HistoryVerdict>> compare_history(Engine& engine, client::HistoryPosition seen) {
+  const auto ask = [seen](const Attempt& attempt) {
+    auto request = attempt.link.cluster().compareHistoryRequest();
+    attempt.fill(request.initCall());
+    auto position = request.initSeen();
+    position.setRevision(seen.revision);
+    position.setEpoch(seen.epoch);
+    return ask_for_outcome<HistoryVerdict>(kj::mv(request), [](auto ok) {
+      return HistoryVerdict{ok.getLost(), ok.getRestored()};
+    });
+  };
+  return engine.caller()
+      .call<HistoryVerdict>({"compare the history", session::Repeat::kRead, engine.call_deadline()}, ask)
+      .then([](Result<HistoryVerdict> verdict) -> Result<HistoryVerdict> {
+        if (!verdict && verdict.error().code == Errc::kNotEnabled) return HistoryVerdict{};
+        return verdict;
+      });
+}
+
 void notify_settings_changed(Engine& engine, const std::shared_ptr<SettingsState>& state) {
   if (state->request_callbacks()) engine.notify([state] { state->run_callbacks(); });
 }
@@ -32,7 +57,7 @@ class SettingsWatch final : public ConfigWatch {
  public:
   SettingsWatch(Engine& engine, const std::shared_ptr<SettingsState>& state, std::uint64_t epoch)
       : ConfigWatch(engine, engine.next_number(), state->source().prefix,
-                    {.prefix = true, .from_revision = state->latest().data->revision + 1}, epoch),
+                    {.prefix = true, .from_revision = state->cluster_keys()->revision + 1}, epoch),
         state_(state) {}
 
   /// Returns: why the watch ended.
@@ -73,7 +98,8 @@ class SettingsWatch final : public ConfigWatch {
       revision = partial_revision_;
     }
     if (complete.empty()) return false;
-    SettingsData next = state_->latest().data->with(complete, revision);
+    SettingsData next = state_->cluster_keys()->with(complete, revision);
+    next.seen = {position().revision.value(), position().epoch};
     if (auto fits = state_->check_size(next.bytes); !fits) {
       unsubscribed();
       finish(std::move(fits.error()));
@@ -124,10 +150,11 @@ class SettingsFollower final : public Task {
 
   /// Starts the updates. If the first read has failed, they start with another read.
   void follow(bool has_copy) {
-    if (state_->error()) return;  // the client was closed
-    following_ = (has_copy ? watch() : read_again()).eagerlyEvaluate([this](kj::Exception&& exception) {
-      give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
-    });
+    if (state_->is_stopped()) return;  // the client was closed
+    following_ = (has_copy ? watch() : read_again(kBeforeReadingAgain))
+                     .eagerlyEvaluate([this](kj::Exception&& exception) {
+                       give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
+                     });
   }
 
   void close() override {
@@ -144,8 +171,28 @@ class SettingsFollower final : public Task {
         .then([this, deadline, started_at](Result<SettingsData> data) -> kj::Promise<Result<void>> {
           if (!data && is_history_gap(data.error().code) && now() < deadline) return read(deadline);
           if (!data) return Result<void>(fail(std::move(data.error())));
-          state_->update(*std::move(data), started_at);
-          return Result<void>();
+          return accept(*std::move(data), started_at);
+        });
+  }
+
+  /// Keeps the last settings if the read is empty because the cluster has lost its data.
+  kj::Promise<Result<void>> accept(SettingsData data, Instant read_at) {
+    const auto seen = data.entries.empty() ? state_->last_seen() : std::nullopt;
+    if (!seen) {
+      state_->update(std::move(data), read_at);
+      return Result<void>();
+    }
+    return compare_history(engine_, *seen)
+        .then([this, data = std::move(data), read_at,
+               has_epoch = seen->epoch != 0](Result<HistoryVerdict> verdict) mutable -> Result<void> {
+          if (!verdict) return fail(std::move(verdict.error()));
+          // Without an epoch, the loss shows only until the new history reaches the revision.
+          if (verdict->is_lost || (state_->is_withholding() && !has_epoch && !verdict->is_restored)) {
+            state_->withhold(std::move(data), read_at);
+          } else {
+            state_->update(std::move(data), read_at);
+          }
+          return {};
         });
   }
 
@@ -155,6 +202,7 @@ class SettingsFollower final : public Task {
         .then([this, data = std::move(data)](Result<client::GetResult> page) mutable -> kj::Promise<Read> {
           if (!page) return Read(fail(std::move(page.error())));
           data.revision = page->revision;
+          data.seen = {page->revision, page->epoch};
           const auto previous = state_->latest().data;
           for (client::KeyValue& entry : page->entries) {
             // An unchanged value is kept, so that it is not reported as malformed a second time.
@@ -176,32 +224,49 @@ class SettingsFollower final : public Task {
   }
 
   kj::Promise<void> recover(Error why) {
+    if (why.code == Errc::kPermissionDenied) return await_permission(std::move(why));
     if (!is_history_gap(why.code) && !is_safe_to_retry(why.code) && !is_unknown(why.code) &&
         !engine_.login().awaits_rotation(why)) {
       give_up(std::move(why));
       return kj::READY_NOW;
     }
-    return read_again();
+    return read_again(kBeforeReadingAgain);
   }
 
-  kj::Promise<void> read_again() {
+  kj::Promise<void> await_permission(Error why) {
+    why.message = "the settings are not updated until the permission is granted again: " + why.message;
+    const client::Error error = to_public(named(std::move(why)));
+    if (state_->deny(error)) {
+      denial_pause_ = {};
+      report(error);
+    }
+    denial_pause_ = pause_after_denial(denial_pause_);
+    return read_again(denial_pause_);
+  }
+
+  kj::Promise<void> read_again(milliseconds pause) {
     return engine_.loop()
         .timer()
-        .afterDelay(delay(kBeforeReadingAgain))
+        .afterDelay(delay(pause))
         .then([this] { return read(engine_.call_deadline()); })
         .then([this](Result<void> done) {
           if (!done) return recover(std::move(done.error()));
-          notify_settings_changed(engine_, state_);
+          state_->allow();
+          if (!state_->is_withholding()) notify_settings_changed(engine_, state_);
           return watch();
         });
   }
 
   void give_up(Error why) {
-    if (state_->error()) return;  // the client was closed
+    if (state_->is_stopped()) return;  // the client was closed
     watch_.reset();
     why.message = "the settings are not updated any more: " + why.message;
     const client::Error error = to_public(named(std::move(why)));
     state_->stop(error);
+    report(error);
+  }
+
+  void report(const client::Error& error) {
     engine_.notify([source = state_->latest().data->source, error] { source->report(error); });
   }
 
@@ -212,6 +277,7 @@ class SettingsFollower final : public Task {
 
   Engine& engine_;
   const std::shared_ptr<SettingsState> state_;  // owners: see Settings::Impl
+  milliseconds denial_pause_{0};
   std::optional<RangeCursor> cursor_;
   std::unique_ptr<SettingsWatch> watch_;
   kj::Promise<void> following_ = nullptr;
@@ -238,6 +304,7 @@ class Settings::Impl {
   Impl& operator=(const Impl&) = delete;
 
   Result<void> begin() {
+    state->peek_cache();
     // This thread waits meanwhile.
     const Result<void> first_read = runtime_->run<void>([this](sdk::Engine& engine) {
       number_ = engine.next_number();
@@ -267,6 +334,12 @@ Result<Settings> Settings::open(Client& client, std::string prefix, detail::Unty
   auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(prefix), std::move(validate),
                                      std::move(options));
   return impl->begin().map([&impl] { return Settings(std::move(impl)); });
+}
+
+Result<bool> Settings::is_history_lost(Client& client, HistoryPosition seen) {
+  return client.impl_->runtime
+      ->run<sdk::HistoryVerdict>([seen](sdk::Engine& engine) { return sdk::compare_history(engine, seen); })
+      .map([](sdk::HistoryVerdict verdict) { return verdict.is_lost; });
 }
 
 Settings::Settings(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

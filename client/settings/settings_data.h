@@ -53,6 +53,7 @@ struct SettingsSnapshot::Data {
   std::vector<sdk::SharedSetting> entries = {};  ///< sorted by key
   std::size_t bytes = 0;                         ///< of all keys and values
   std::any value = {};                           ///< of the validation function
+  HistoryPosition seen = {};                     ///< where the cluster had these keys
 };
 
 }  // namespace holdfast::client

@@ -2,8 +2,10 @@
 
 #include <endian.h>
 
+#include <array>
 #include <cstring>
 #include <string_view>
+#include <utility>
 
 #include "client/cache/envelope.h"
 
@@ -30,6 +32,20 @@ bool take_with_length(std::string_view& rest, std::string& text) {
   return text.size() == le32toh(length);
 }
 
+using PositionWords = std::array<std::uint64_t, 2>;
+
+std::string encode_position(client::HistoryPosition position) {
+  const PositionWords words{htole64(position.revision), htole64(position.epoch)};
+  return {reinterpret_cast<const char*>(words.data()), sizeof words};
+}
+
+/// Requires: `bytes` has the size of PositionWords.
+client::HistoryPosition decode_position(std::string_view bytes) {
+  PositionWords words{};
+  std::memcpy(words.data(), bytes.data(), sizeof words);
+  return {le64toh(words[0]), le64toh(words[1])};
+}
+
 }  // namespace
 
 Result<ConfirmedSettings> read_settings_file(const std::string& path,
@@ -41,21 +57,28 @@ Result<ConfirmedSettings> read_settings_file(const std::string& path,
   if (!take_with_length(rest, prefix)) return unusable_cache(path, "is corrupt");
   if (prefix != source->prefix) return unusable_cache(path, "belongs to another prefix");
   SettingChanges entries;
+  client::HistoryPosition seen{envelope->origin};
   while (!rest.empty()) {
     client::KeyValue entry;
     if (!take_with_length(rest, entry.key) || !take_with_length(rest, entry.value))
       return unusable_cache(path, "is corrupt");
     const auto setting = std::make_shared<Setting>(std::move(entry));
-    entries[setting->key] = setting;
+    const SharedSetting replaced = std::exchange(entries[setting->key], setting);
+    if (replaced && replaced->value.size() == sizeof(PositionWords)) seen = decode_position(replaced->value);
   }
-  return ConfirmedSettings{
-      std::make_shared<SettingsData>(SettingsData{source}.with(entries, envelope->origin)),
-      from_cache_time(envelope->current_at)};
+  const auto data = std::make_shared<SettingsData>(SettingsData{source}.with(entries, envelope->origin));
+  data->seen = seen;
+  return ConfirmedSettings{data, from_cache_time(envelope->current_at)};
 }
 
 Result<void> write_settings_file(const std::string& path, const ConfirmedSettings& settings) {
   CacheEnvelope envelope{settings.data->revision, to_cache_time(settings.current_at)};
   append_with_length(envelope.body, settings.data->source->prefix);
+  // The position is an additional value of the first key. Older readers keep only the last value of a key.
+  if (!settings.data->entries.empty()) {
+    append_with_length(envelope.body, settings.data->entries.front()->key);
+    append_with_length(envelope.body, encode_position(settings.data->seen));
+  }
   for (const SharedSetting& setting : settings.data->entries) {
     append_with_length(envelope.body, setting->key);
     append_with_length(envelope.body, setting->value);

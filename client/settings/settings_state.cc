@@ -16,11 +16,18 @@ SettingsState::SettingsState(std::string prefix, client::detail::UntypedValidato
       on_change_(std::move(options.on_change)),
       warn_(std::move(warn)),
       cache_(
-          options.cache_file, [this] { return save_cache(); }, warn_) {
+          options.cache_file, [this](bool is_deleted) { return save_cache(is_deleted); }, warn_) {
   owner_.claim();
   source_->prefix = std::move(prefix);
   source_->on_error = std::move(options.on_error);
   latest_.data = std::make_shared<SettingsData>(SettingsData{source_});
+}
+
+void SettingsState::peek_cache() {
+  if (cache_.path().empty()) return;
+  const auto cached = read_settings_file(cache_.path(), source_);
+  const auto guard = lock();
+  if (cached && !cached->data->entries.empty()) cached_position_ = cached->data->seen;
 }
 
 client::Result<void> SettingsState::open(const client::Result<void>& first_read) {
@@ -28,18 +35,34 @@ client::Result<void> SettingsState::open(const client::Result<void>& first_read)
     cache_.start_failed(first_read.error().code);
     return first_read;
   }
-  if (auto failure = first_read ? validate_latest() : first_read.error()) {
-    if (cache_.path().empty()) return tl::unexpected(*std::move(failure));
-    if (const auto loaded = load_cache(); !loaded) {
-      failure->message += "; " + loaded.error().message;
-      return tl::unexpected(*std::move(failure));
-    }
-    const auto age = std::chrono::ceil<milliseconds>(now() - published().current_at);
-    warn_(failure->message + "; starting from the cache file " + cache_.path() + ", which is " +
-          duration_text(age) + " old");
-  }
+  if (auto opened = open_copy(first_read); !opened) return opened;
   if (on_change_) last_reported_ = published().data;
   return cache_.start();
+}
+
+client::Result<void> SettingsState::open_copy(const client::Result<void>& first_read) {
+  if (!first_read) return open_cache(first_read.error());
+  if (is_withholding()) {
+    auto opened = open_cache({client::Errc::kUnavailable, "the cluster has no settings"});
+    if (opened) return opened;
+    warn_(opened.error().message);
+    update(*cluster_keys(), latest().current_at);
+  }
+  if (auto rejected = validate_latest()) return open_cache(*std::move(rejected));
+  return {};
+}
+
+/// Errors: `cause`, with the reason why the file is unusable.
+client::Result<void> SettingsState::open_cache(client::Error cause) {
+  if (cache_.path().empty()) return tl::unexpected(std::move(cause));
+  if (const auto loaded = load_cache(); !loaded) {
+    cause.message += "; " + loaded.error().message;
+    return tl::unexpected(std::move(cause));
+  }
+  const auto age = std::chrono::ceil<milliseconds>(now() - published().current_at);
+  warn_(cause.message + "; starting from the cache file " + cache_.path() + ", which is " +
+        duration_text(age) + " old");
+  return {};
 }
 
 void SettingsState::close() {
@@ -58,7 +81,7 @@ ConfirmedSettings SettingsState::published() {
 bool SettingsState::is_stale() {
   constexpr std::chrono::seconds kStaleAge{3};
   const auto guard = lock();
-  return is_from_cache_ || rejection_ || now() - published_.current_at > kStaleAge;
+  return is_from_cache_ || withheld_ || rejection_ || now() - published_.current_at > kStaleAge;
 }
 
 std::optional<client::Error> SettingsState::rejection() {
@@ -69,7 +92,7 @@ std::optional<client::Error> SettingsState::rejection() {
 std::optional<client::Error> SettingsState::error() {
   if (is_forked()) return made_before_fork();
   const auto guard = lock();
-  return error_;
+  return error_ ? error_ : denial_;
 }
 
 void SettingsState::wait_for_change(const SettingsData* seen, milliseconds limit) {
@@ -93,12 +116,42 @@ ConfirmedSettings SettingsState::latest() {
   return latest_;
 }
 
+SharedSettings SettingsState::cluster_keys() {
+  const auto guard = lock();
+  return withheld_ ? withheld_ : latest_.data;
+}
+
+std::optional<client::HistoryPosition> SettingsState::last_seen() {
+  const auto guard = lock();
+  if (!published_.data) return cached_position_;
+  if (published_.data->entries.empty()) return std::nullopt;
+  const bool has_read = latest_.data->seen.revision != 0;
+  return has_read ? latest_.data->seen : published_.data->seen;
+}
+
+void SettingsState::withhold(SettingsData empty, Instant current_at) {
+  if (!is_withholding()) {
+    warn_("the cluster has lost its data and has no key under \"" + abbreviated(source_->prefix) +
+          "\"; keeping the last settings until you restore a backup or write a key there");
+  }
+  const auto guard = lock();
+  withheld_ = std::make_shared<SettingsData>(std::move(empty));
+  latest_.current_at = current_at;
+  is_latest_published_ = false;
+}
+
+bool SettingsState::is_withholding() {
+  const auto guard = lock();
+  return withheld_ != nullptr;
+}
+
 void SettingsState::update(SettingsData next, Instant current_at) {
   const ConfirmedSettings candidate{std::make_shared<SettingsData>(std::move(next)), current_at};
   ConfirmedSettings previous;  // freed after the mutex is released
   {
     const auto guard = lock();
     previous = std::exchange(latest_, candidate);
+    withheld_.reset();
     is_latest_published_ = false;
   }
   if (!validate_) publish(candidate, candidate.data);
@@ -111,9 +164,25 @@ void SettingsState::confirm(Instant time) {
 }
 
 void SettingsState::stop(client::Error why) {
-  cache_.source_failed(why.code);
   const auto guard = lock();
   if (!error_) error_ = std::move(why);
+}
+
+bool SettingsState::is_stopped() {
+  const auto guard = lock();
+  return error_.has_value();
+}
+
+bool SettingsState::deny(client::Error why) {
+  cache_.source_failed(why.code);
+  const auto guard = lock();
+  return !std::exchange(denial_, std::move(why));
+}
+
+void SettingsState::allow() {
+  cache_.source_succeeded();
+  const auto guard = lock();
+  denial_.reset();
 }
 
 bool SettingsState::request_callbacks() {
@@ -149,7 +218,7 @@ std::optional<client::Error> SettingsState::validate_latest() {
 void SettingsState::publish(const ConfirmedSettings& candidate, SharedSettings accepted) {
   const auto guard = lock();
   published_.data.swap(accepted);  // the previous data is freed after the mutex is released
-  is_latest_published_ = candidate.data == latest_.data;
+  is_latest_published_ = candidate.data == latest_.data && !withheld_;
   published_.current_at = is_latest_published_ ? latest_.current_at : candidate.current_at;
   is_from_cache_ = false;
   rejection_.reset();
@@ -170,10 +239,10 @@ Result<void> SettingsState::load_cache() {
   return {};
 }
 
-Result<bool> SettingsState::save_cache() {
+Result<bool> SettingsState::save_cache(bool is_deleted) {
   if (const auto guard = lock(); is_from_cache_) return false;
   ConfirmedSettings current = published();
-  if (current == saved_) return false;
+  if (current == saved_ && !is_deleted) return false;
   if (auto written = write_settings_file(cache_.path(), current); !written)
     return fail(std::move(written.error()));
   saved_ = std::move(current);

@@ -28,6 +28,8 @@ class SettingsState {
   const SettingsSource& source() const { return *source_; }
 
   // For the application's threads.
+  /// Reads the position in the cache file. Requires: the first read has not started.
+  void peek_cache();
   /// Publishes the first copy, or else the cache file. Requires: no update arrives during the call.
   client::Result<void> open(const client::Result<void>& first_read);
   /// Waits for a callback that runs on another thread, and for the last write of the cache file.
@@ -41,9 +43,20 @@ class SettingsState {
   // For the I/O thread.
   Result<void> check_size(std::size_t bytes) const;
   ConfirmedSettings latest();
+  /// The keys to which the next change applies. They differ from latest() while an empty read is withheld.
+  SharedSettings cluster_keys();
+  /// Returns: where the cluster last had keys, or nullopt if there are no settings to keep.
+  std::optional<client::HistoryPosition> last_seen();
   void update(SettingsData next, Instant current_at);
+  /// Keeps the last settings instead of the empty read of a cluster that has lost its data, until update().
+  void withhold(SettingsData empty, Instant current_at);
+  bool is_withholding();
   void confirm(Instant time);
   void stop(client::Error why);
+  bool is_stopped();
+  /// Sets error() until allow() is called. Returns: false if the permission was already denied.
+  bool deny(client::Error why);
+  void allow();
   /// Returns: whether the caller must schedule run_callbacks(). At most one call is waiting at a time.
   bool request_callbacks();
 
@@ -54,8 +67,10 @@ class SettingsState {
   /// Returns: the rejection, unless the latest copy is valid or was validated before.
   std::optional<client::Error> validate_latest();
   void publish(const ConfirmedSettings& candidate, SharedSettings accepted);
+  client::Result<void> open_copy(const client::Result<void>& first_read);
+  client::Result<void> open_cache(client::Error cause);
   Result<void> load_cache();
-  Result<bool> save_cache();
+  Result<bool> save_cache(bool is_deleted);
   std::unique_lock<std::mutex> lock();
 
   const std::shared_ptr<SettingsSource> source_ =
@@ -80,9 +95,12 @@ class SettingsState {
   // Guarded by mutex_.
   ConfirmedSettings latest_;
   ConfirmedSettings published_;
+  SharedSettings withheld_;
+  std::optional<client::HistoryPosition> cached_position_;  ///< of a cache file that has keys
   bool is_latest_published_ = false;
   bool is_from_cache_ = false;
   std::optional<client::Error> rejection_;
+  std::optional<client::Error> denial_;
   std::optional<client::Error> error_;
 };
 

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -320,3 +321,38 @@ class Outages(InFolder):
         self.ok("put", "o/c", "3")
         self.register("db", "y")
         self.await_content("23xy")
+
+
+class LostData(InFolder):
+    def wipe(self, *options: object) -> None:
+        self.cluster.kill("n1")
+        shutil.rmtree(self.cluster.dir / "n1")
+        self.cluster.options = list(options)
+        self.cluster.start("n1")
+        self.cluster.leader()
+
+    def test_the_last_keys_are_kept_until_a_key_is_written_or_a_backup_is_restored(self) -> None:
+        template, backup = "{{#keys l/}}{{value}}{{/keys l/}}.{{#service db}}{{id}}{{/service db}}", self.dir / "backup"
+        self.ok("snapshot", "save", backup)
+        self.ok("put", "l/a", "1")
+        running = self.follow(template)
+        self.await_content("1.")
+        self.wipe()
+        self.await_message(running, "has lost its data")
+        self.register("db", "x")
+        self.await_content("1.x")
+        self.ok("put", "l/b", "2")
+        self.await_content("2.x")
+        self.ok("del", "l/b")
+        self.await_content(".x")
+        self.ok("put", "l/b", "3")
+        self.await_content("3.x")
+        running.close()
+
+        self.wipe()
+        self.assert_refused(self.once("{{key l/b}}"), 1, "has lost its data", "--no-cache")
+        running = self.follow(template)
+        self.await_message(running, "has lost its data")
+        self.assertEqual(self.file.read_text(), "3.x")
+        self.wipe("--restore", backup)
+        self.await_content(".")

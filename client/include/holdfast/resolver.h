@@ -79,7 +79,8 @@ class [[nodiscard]] Resolver {
   /// Errors: kServiceNotFound: no instance gets calls.
   Result<Picked> pick();
   Resolution resolution() const;
-  /// Why it follows the service no more, and only grows older: the client was closed, or lost its right.
+  /// Why the list is not updated, for example because the client was closed. kPermissionDenied lasts until
+  /// the permission is granted again. Other errors are permanent.
   std::optional<Error> error() const;
 
  private:

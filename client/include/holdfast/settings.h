@@ -20,6 +20,12 @@ namespace holdfast::client {
 
 class Client;
 
+/// A revision in one history of a cluster, as in GetResult. An epoch of zero is not compared.
+struct HistoryPosition {
+  std::uint64_t revision = 0;
+  std::uint64_t epoch = 0;
+};
+
 /// The keys of a prefix at one revision. A snapshot is immutable and cheap to copy. Thread: any.
 ///
 /// Getters take the full key. They return `fallback` if the key is missing or its value is malformed, and
@@ -67,8 +73,8 @@ struct FollowOptions {
   std::function<void(const Error&)> on_error = {};
   /// The largest total size of the keys and values. Above it, following fails with kLimitExceeded.
   std::size_t max_bytes = std::size_t{256} << 20;
-  /// Stores the last valid settings. follow() starts from this file if the cluster is unavailable or the
-  /// validation function rejects the current settings. Empty: no file.
+  /// Stores the last valid settings. follow() starts from this file if the cluster is unavailable or has
+  /// lost its data, or if the validation function rejects the current settings. Empty: no file.
   std::string cache_file = {};
 };
 
@@ -84,6 +90,7 @@ using ValidatedType = typename std::invoke_result_t<Validate&, const SettingsSna
 
 /// Follows the keys of a prefix, and never exposes a part of a transaction. Reads come from memory, so they
 /// do not block and keep working during an outage. After a compaction or a restore, the prefix is read again.
+/// If the cluster has lost its data and has no key under the prefix, the last settings stay in use.
 /// In a forked child the values stay as they were at the fork. Thread: any, several at once.
 class [[nodiscard]] Settings {
  public:
@@ -96,14 +103,20 @@ class [[nodiscard]] Settings {
   SettingsSnapshot snapshot() const;
   /// The time since a member with a leader last confirmed the copy. Normally at most about a second.
   milliseconds age() const;
-  /// True if the settings come from the cache file, an update was rejected, or age() is above 3 s.
+  /// True if the settings come from the cache file, an update was rejected, the cluster has lost them, or
+  /// age() is above 3 s.
   bool is_stale() const;
   /// Why the validation function rejected the latest update. Empty after it has accepted an update.
   std::optional<Error> rejection() const;
   /// Waits until the values are newer than `seen`, for at most `limit`. Returns: the current snapshot.
   SettingsSnapshot wait_for_change(const SettingsSnapshot& seen, milliseconds limit) const;
-  /// Why the updates have stopped permanently, for example kPermissionDenied. The last values stay readable.
+  /// Why the updates have stopped. The last values stay readable. kPermissionDenied lasts until the
+  /// permission is granted again. Other errors are permanent.
   std::optional<Error> error() const;
+
+  /// The check that follow() makes after an empty read, for a program that reads keys itself. Returns: true
+  /// if the cluster's history lacks `seen` and did not begin with a restore. False before version 0.6.0.
+  static Result<bool> is_history_lost(Client& client, HistoryPosition seen);
 
   // Each of these reads the current snapshot.
   std::uint64_t revision() const { return snapshot().revision(); }

@@ -59,6 +59,7 @@ struct GetResult {
   std::uint64_t count = 0;  ///< keys in the range, whatever the limit
   bool more = false;        ///< the limit cut the list
   std::vector<KeyValue> entries;
+  std::uint64_t epoch = 0;  ///< identifies the history of `revision`; zero if it is unknown
 };
 struct DeleteOptions {
   bool prefix = false;
