@@ -121,10 +121,15 @@ class Members(WithUsers):
 
     def restore(self, backup, *options):
         """Replaces the cluster with a new cluster at the same addresses."""
+        self.token += " restored"
+        self.wipe("--restore", backup, *options)
+
+    def wipe(self, *options: object) -> None:
+        """Starts all members again without their data, and with these options. The cluster keeps its ID."""
         for name in self.names:
             self.kill(name)
             shutil.rmtree(self.dir / name)
-        self.token, self.options = self.token + " restored", ["--restore", backup, *options]
+        self.options = list(options)
         for name in self.names:
             self.start(name)
         self.call("cluster/revision")

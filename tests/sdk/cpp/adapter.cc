@@ -333,11 +333,12 @@ class Adapter {
 
   Json follow(const Json& request) {
     FollowOptions options;
-    options.on_change = [id = request.at("id").get<int>(),
+    options.on_change = [id = request.at("id").get<int>(), fails = request.value("fail", false),
                          block = duration_field(request, "block_ms")](const SettingsSnapshot& current) {
       emit(id, "changed", describe(current));
       std::promise<void> never;
       never.get_future().wait_for(block);
+      if (fails) throw std::runtime_error("the listener is broken");
     };
     options.cache_file = request.value("cache_file", "");
     const auto validate =

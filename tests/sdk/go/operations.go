@@ -217,6 +217,9 @@ func follow(c *call) (_ object, err error) {
 	settings.OnChange(func(s *holdfast.Snapshot) {
 		c.emit("changed", describeSnapshot(s))
 		time.Sleep(c.Block.duration())
+		if c.Fail {
+			panic("the listener is broken")
+		}
 	})
 	return nil, nil
 }

@@ -158,6 +158,9 @@ final class Operations {
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }
+            if (request.flag("fail")) {
+                throw new IllegalStateException("the listener is broken");
+            }
         });
     }
 

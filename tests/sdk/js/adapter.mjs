@@ -166,11 +166,12 @@ const operations = {
     }));
   },
 
-  async follow({ id, prefix, block_ms, validate: key, cache_file }) {
+  async follow({ id, prefix, block_ms, fail, validate: key, cache_file }) {
     async function onChange(snapshot) {
       emit({ handle: id, event: "changed", ...snapshotJson(snapshot) });
       // The callback yields, because a blocked event loop may cost the lock. safety_test.mjs tests that case.
       if (block_ms) await sleep(block_ms);
+      if (fail) throw new Error("the listener is broken");
     }
     const validate = key && ((snapshot) => positiveSetting(snapshot, key));
     handles.set(id, await client.follow(prefix, { validate, onChange, cacheFile: cache_file }));

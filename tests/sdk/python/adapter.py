@@ -138,6 +138,8 @@ class Adapter:
         def on_change(snapshot):
             emit(handle=request["id"], event="changed", **snapshot_json(snapshot))
             time.sleep(request.get("block_ms", 0) / 1000)
+            if request.get("fail"):
+                raise RuntimeError("the listener is broken")
 
         def validate(snapshot):
             if (number := snapshot.get_int(request["validate"], 1)) < 1:
