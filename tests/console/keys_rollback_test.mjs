@@ -92,24 +92,72 @@ test("a key that becomes held after the preview stops the whole rollback", async
   assert.deepEqual(await valuesOf("race/"), ["old", "held"]);
 });
 
-test("a large rollback uses several transactions, and reports how far it got", async (t) => {
-  const keys = Array.from({ length: 200 }, (_, i) => `large/${100 + i}`);
-  for (const part of [keys.slice(0, 100), keys.slice(100)]) {
-    await transact(part.map((key) => ({ put: { key, value: "old" } })));
+/** Creates and deletes the keys, and opens the preview of the rollback that restores them. */
+async function previewRestoring(t, target, folder, count, value) {
+  const keys = Array.from({ length: count }, (_, i) => `${folder}${100_000 + i}`);
+  for (let i = 0; i < count; i += 100) {
+    const then = keys.slice(i, i + 100).map((key) => ({ put: { key, value } }));
+    await target.call("config/transact", { transaction: { then } });
   }
-  const { revision } = await cluster.call("config/delete", { delete: { range: { prefix: "large/" } } });
-  const page = await openPage(t, cluster, "#/keys/large/");
-  expectFailedRequests(page, /config\/transact/);
+  const { revision } = await target.call("config/delete", { delete: { range: { prefix: folder } } });
+  const page = await openPage(t, target, `#/keys/${folder}`);
   const dialog = await preview(page, revision);
   await button(dialog, "Just before this change").click();
-  await dialog.getByText("This rollback may not be atomic").waitFor();
-  await put(cluster, keys.at(-1), "newer");
+  return { page, dialog, keys };
+}
+
+/** Returns the number of keys in the folder, and the number of revisions at which they were written. */
+async function countWrites(target, folder) {
+  const revisions = [];
+  for (let begin = folder, more = true; more; ) {
+    const page = await target.call("config/get", { get: { range: { begin, end: `${folder}~` } } });
+    revisions.push(...page.entries.map(({ modRevision }) => modRevision));
+    [begin, more] = [`${page.entries.at(-1)?.key}\0`, page.more];
+  }
+  return { keys: revisions.length, revisions: new Set(revisions).size };
+}
+
+const allowSplit = (dialog) => dialog.getByLabel("Roll back in several transactions").check();
+
+test("a rollback of 10,000 keys that fill most of a request is one revision", async (t) => {
+  const { dialog } = await previewRestoring(t, cluster, "many/", 10_000, "v".repeat(115));
+  await button(dialog, "Roll back 10,000 keys").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await countWrites(cluster, "many/"), { keys: 10_000, revisions: 1 });
+});
+
+for (const [folder, count, size, revisions] of [["more/", 10_001, 1, 2], ["heavy/", 1000, 15_000, 10]]) {
+  test(`a rollback of ${count} keys of ${size} bytes is split only with the user's consent`, async (t) => {
+    const { page, dialog } = await previewRestoring(t, cluster, folder, count, "v".repeat(size));
+    expectFailedRequests(page, /config\/transact/);
+    const confirm = button(dialog, `Roll back ${count.toLocaleString("en-US")} keys`);
+    await confirm.click();
+    await allowSplit(dialog);
+    assert.deepEqual(await countWrites(cluster, folder), { keys: 0, revisions: 0 });
+    await confirm.click();
+    await dialog.waitFor({ state: "detached" });
+    assert.deepEqual(await countWrites(cluster, folder), { keys: count, revisions });
+  });
+}
+
+test("a member with a lower limit needs a split rollback, which reports how far it got", async (t) => {
+  const limited = await startCluster({ options: ["--max-txn-ops", "128"] });
+  const { page, dialog, keys } = await previewRestoring(t, limited, "large/", 200, "old");
+  expectFailedRequests(page, /config\/transact/);
+  await button(dialog, "Roll back 200 keys").click();
+  const rejection = await dialog.getByText("exceeds the limit of 128").boundingBox();
+  assert.ok(rejection.y < (await button(dialog, "Cancel").boundingBox()).y, "the rejection is out of view");
+  await allowSplit(dialog);
+  assert.deepEqual(await countWrites(limited, "large/"), { keys: 0, revisions: 0 });
+  await checkView(page, "keys-folder-rollback-split");
+  await put(limited, keys.at(-1), "newer");
   await button(dialog, "Roll back 200 keys").click();
   await dialog.getByText("At least 128 of 200 keys were rolled back").waitFor();
-  await assertStored(cluster, keys.at(-1), "newer");
+  await assertStored(limited, keys.at(-1), "newer");
 
   await button(dialog, "Refresh preview").click();
   await button(dialog, "Roll back 72 keys").click();
   await dialog.waitFor({ state: "detached" });
-  assert.deepEqual(await valuesOf("large/"), Array(200).fill("old"));
+  assert.deepEqual(await countWrites(limited, "large/"), { keys: 200, revisions: 2 });
+  await assertStored(limited, keys.at(-1), "old");
 });

@@ -20,13 +20,15 @@ import { command } from "./commands";
 import { Comparison } from "./comparison";
 import { formatKey, type Key } from "./key";
 import { type Difference, readDifferences, reasonToSkip } from "./rollback_plan";
-import { fitsInOneTransaction, writeRollback } from "./rollback_write";
+import { isTooLarge, writeAtomically, writeInParts } from "./rollback_write";
 
 const KEYS_PER_PAGE = 10;
 const SIDES = [
   { value: "after", label: "Just after this change" },
   { value: "before", label: "Just before this change" },
 ] as const;
+
+type Splitting = "unneeded" | "offered" | "allowed";
 
 interface Props {
   folder: Key;
@@ -38,6 +40,7 @@ interface Props {
 export function FolderRollbackDialog({ folder, event, onClose }: Props) {
   const [side, setSide] = useState<"after" | "before">("after");
   const [includeHeld, setIncludeHeld] = useState(false);
+  const [splitting, setSplitting] = useState<Splitting>("unneeded");
   const [previews, setPreviews] = useState(0);
   const revision = String(BigInt(event.revision) - (side === "before" ? 1n : 0n));
   // A preview never changes by itself, so the rollback writes only what the user has seen.
@@ -51,6 +54,12 @@ export function FolderRollbackDialog({ folder, event, onClose }: Props) {
   const options = ["--prefix", "--to", revision, ...(includeHeld ? ["--include-held"] : [])];
   // The API reads revision 0 as the current revision.
   const sides = BigInt(event.revision) > 1n ? SIDES : SIDES.slice(0, 1);
+  // Only the member knows its limits, so the rollback is split only after a rejection and the user's consent.
+  const run = async () => {
+    const outcome = await (splitting === "allowed" ? writeInParts : writeAtomically)(changes);
+    if (splitting === "unneeded" && changes.length > 1 && isTooLarge(outcome)) setSplitting("offered");
+    return outcome;
+  };
   return (
     <ActionDialog
       key={previews}
@@ -60,7 +69,7 @@ export function FolderRollbackDialog({ folder, event, onClose }: Props) {
       danger
       disabled={changes.length === 0}
       command={command("rollback", [folder], options) ?? "# A shell cannot pass the name of this folder."}
-      run={() => writeRollback(changes)}
+      run={run}
       onClose={onClose}
       onDone={(written) => toast(`Rolled back ${plural(changes.length, "key")} at revision ${written}`)}
     >
@@ -86,15 +95,30 @@ export function FolderRollbackDialog({ folder, event, onClose }: Props) {
                 <span>Also roll back held keys. This can give a lock two holders.</span>
               </label>
             )}
-            {!fitsInOneTransaction(changes) && (
-              <Notice tone="warn" title="This rollback may not be atomic">
-                If one transaction cannot hold all changes, they are written in several transactions.
-              </Notice>
-            )}
+            {splitting !== "unneeded" && <SplitChoice splitting={splitting} onChange={setSplitting} />}
           </>
         )}
       </Loaded>
     </ActionDialog>
+  );
+}
+
+function SplitChoice({ splitting, onChange }: { splitting: Splitting; onChange: (next: Splitting) => void }) {
+  return (
+    <>
+      <Notice tone="warn" title="This rollback is too large to be atomic">
+        It can be written in several transactions. Applications then see a mix of old and new values until the
+        last transaction, and an error can stop the rollback halfway.
+      </Notice>
+      <label class="keys-choice">
+        <input
+          type="checkbox"
+          checked={splitting === "allowed"}
+          onChange={(event) => onChange(event.currentTarget.checked ? "allowed" : "offered")}
+        />
+        <span>Roll back in several transactions</span>
+      </label>
+    </>
   );
 }
 

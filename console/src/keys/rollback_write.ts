@@ -14,23 +14,25 @@ import { fromKey } from "./key";
 import type { Difference } from "./rollback_plan";
 
 /** The default and the highest value of `--max-txn-ops`. */
-const USUAL_STEPS = 128;
 const MAX_STEPS = 10_000;
-/** Stays below the default of `--max-request-bytes`. */
-const MAX_BYTES = 1 << 20;
+/** The default of `--max-txn-ops` before version 0.6.0. */
+const OLD_MAX_STEPS = 128;
+/** The default of `--max-request-bytes`. */
+const MAX_BYTES = 1.5 * (1 << 20);
+
+/** Returns what the comparison and the step count towards `--max-request-bytes`. */
+function sizeOf({ key, target }: Difference): number {
+  const rangeBytes = 2 * key.length + 1;
+  return rangeBytes + (target ? key.length + target.value.length : rangeBytes);
+}
 
 /** Returns the first changes that fit in one transaction, and at least one change. */
 function firstPart(changes: Difference[], maxSteps: number): Difference[] {
   let bytes = 0;
-  return changes.slice(0, maxSteps).filter(({ key, target }, index) => {
-    bytes += 2 * key.length + (target?.value.length ?? 0);
+  return changes.slice(0, maxSteps).filter((change, index) => {
+    bytes += sizeOf(change);
     return index === 0 || bytes <= MAX_BYTES;
   });
-}
-
-/** True if a cluster with the default limits applies all changes atomically. */
-export function fitsInOneTransaction(changes: Difference[]): boolean {
-  return firstPart(changes, USUAL_STEPS).length === changes.length;
 }
 
 function stepOf({ key, current, target }: Difference): Schemas["Config.Step"] {
@@ -41,8 +43,11 @@ function stepOf({ key, current, target }: Difference): Schemas["Config.Step"] {
   return { put: flags === (current?.flags ?? 0) ? put : { ...put, replaceFlags: true, flags } };
 }
 
-/** Acquiring a key changes its revision, so the comparisons also protect a key that has become held. */
-async function writePart(part: Difference[]): Promise<Outcome<Int64>> {
+/**
+ * Writes all changes or none. Acquiring a key changes its revision, so the comparisons also protect a key that
+ * has become held.
+ */
+export async function writeAtomically(part: Difference[]): Promise<Outcome<Int64>> {
   const compares = part.map(({ key, current }) => ({
     range: { key: fromKey(key) },
     modRevision: current?.revision ?? 0,
@@ -54,22 +59,26 @@ async function writePart(part: Difference[]): Promise<Outcome<Int64>> {
   return { status: "failed", error: { code: "revision_mismatch", message } };
 }
 
+export function isTooLarge(outcome: Outcome<unknown>): boolean {
+  return outcome.status === "failed" && outcome.error.code === "limit_exceeded";
+}
+
 function partly(written: number, total: number, cause: ApiError): Outcome<never> {
   const keys = `${formatCount(written)} of ${plural(total, "key")}`;
   const message = `at least ${keys} were rolled back before this error: ${cause.message}`;
   return { status: "unknown", error: { code: PARTLY_APPLIED, message } };
 }
 
-/** Uses several transactions if the cluster rejects a single one. Returns the revision of the last change. */
-export async function writeRollback(changes: Difference[]): Promise<Outcome<Int64>> {
+/** Uses as many transactions as the cluster's limits require. Returns the revision of the last change. */
+export async function writeInParts(changes: Difference[]): Promise<Outcome<Int64>> {
   for (let written = 0, maxSteps = MAX_STEPS; ;) {
     const part = firstPart(changes.slice(written), maxSteps);
-    const outcome = await writePart(part);
+    const outcome = await writeAtomically(part);
     if (outcome.status === "ok") {
       written += part.length;
       if (written === changes.length) return outcome;
-    } else if (outcome.status === "failed" && outcome.error.code === "limit_exceeded" && part.length > 1) {
-      maxSteps = part.length > USUAL_STEPS ? USUAL_STEPS : part.length >> 1;
+    } else if (isTooLarge(outcome) && part.length > 1) {
+      maxSteps = part.length > OLD_MAX_STEPS ? OLD_MAX_STEPS : part.length >> 1;
     } else {
       return written === 0 ? outcome : partly(written, changes.length, outcome.error);
     }

@@ -67,6 +67,12 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
   const [outcome, setOutcome] = useState<Outcome<T>>();
   const formId = useId();
   const stale = useStale();
+  const form = useRef<HTMLFormElement>(null);
+  // The outcome is at the end of the dialog, which can be taller than the window.
+  useLayoutEffect(() => {
+    const dialog = form.current?.closest("dialog");
+    if (outcome) dialog?.scrollTo({ top: dialog.scrollHeight });
+  }, [outcome]);
 
   async function submit(event: Event) {
     event.preventDefault();
@@ -98,7 +104,7 @@ export function ActionDialog<T>(props: ActionDialogProps<T>) {
   );
   return (
     <Dialog title={title} wide={wide} footer={footer} onClose={running ? undefined : onClose}>
-      <form id={formId} class="stack" onSubmit={(event) => void submit(event)}>
+      <form ref={form} id={formId} class="stack" onSubmit={(event) => void submit(event)}>
         {children}
       </form>
       <div class="field">
