@@ -9,6 +9,7 @@ const serializableMethods = new Set<Method>([
   "config/browse",
   "config/changes",
   "config/get",
+  "config/rules",
   "config/search",
   "events/list",
   "events/losses",
@@ -56,4 +57,15 @@ export async function read<M extends Method>(
   const outcome = await (serializableMethods.has(method) ? callWithFallback : call)(method, request, signal);
   if (outcome.status !== "ok") throw new RequestError(outcome.error);
   return outcome.value;
+}
+
+/** Returns null if the member is too old to have the method. */
+export async function ifSupported<T>(reading: Promise<T>): Promise<T | null> {
+  try {
+    return await reading;
+  } catch (thrown) {
+    // An unknown method has no error code of its own.
+    if (thrown instanceof RequestError && thrown.message.startsWith("there is no method")) return null;
+    throw thrown;
+  }
 }

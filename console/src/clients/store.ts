@@ -1,21 +1,10 @@
 // Reads the use of the cluster by its clients, and the quotas.
-import { collect, read, RequestError, type Response, type Schemas } from "../api";
+import { collect, ifSupported, read, type Response, type Schemas } from "../api";
 
 export type Report = Response<"cluster/clients">;
 export type Quota = Schemas["Cluster.Quota"];
 
 const MAX_QUOTAS = 1000;
-
-/** Returns null if the member is too old to have the method. */
-async function ifSupported<T>(reading: Promise<T>): Promise<T | null> {
-  try {
-    return await reading;
-  } catch (thrown) {
-    // An unknown method has no error code of its own.
-    if (thrown instanceof RequestError && thrown.message.startsWith("there is no method")) return null;
-    throw thrown;
-  }
-}
 
 /** An empty `user` selects all clients that the caller may see. */
 export function readReport(user: string, limit: number, signal: AbortSignal): Promise<Report | null> {

@@ -8,6 +8,7 @@ import { Comparison } from "./comparison";
 import { useDrafts } from "./drafts";
 import { HeldWarning } from "./holder";
 import { formatKey, fromKey, type Key, keyHref, toKey } from "./key";
+import { KeyRules } from "./rules";
 import { type Change, compareAndSwap, type Entry, heldBy, leaseOf } from "./store";
 import { download } from "./value";
 
@@ -80,6 +81,7 @@ export function DeleteDialog({ entry, onClose }: { entry: Entry; onClose: () => 
     >
       <p class="mono wrap">{formatKey(entry.key)}</p>
       <HeldWarning entry={entry} change="delete" />
+      <KeyRules name={entry.key} />
       <p>
         The key is deleted only if it is still at revision {entry.revision}. You can restore its value from
         the history until the history is compacted.

@@ -2,7 +2,7 @@
 
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { can } from "../api";
-import { Button, Card, Command, Id, Notice, Segmented, WriteButton } from "../ui";
+import { Button, Card, Command, Id, Notice, Segmented, sentence, WriteButton } from "../ui";
 import { ValueFile } from "./actions";
 import { putCommand } from "./commands";
 import { Comparison } from "./comparison";
@@ -11,6 +11,7 @@ import { fromEditable, toEditable } from "./editable";
 import { decodeText, isBinary, isJson, isJsonDocument, sameBytes } from "./encoding";
 import { HeldWarning } from "./holder";
 import { fromKey, type Key } from "./key";
+import { KeyRules } from "./rules";
 import { type Entry, leaseOf } from "./store";
 import { FORMAT_LABELS, Value } from "./value";
 
@@ -47,7 +48,7 @@ export function Editor({ name, draft, live }: EditorProps) {
       )}
       {draft.failure && (
         <Notice tone="bad" title="This attempt to save failed">
-          {draft.failure.message}
+          {sentence(draft.failure.message)}
         </Notice>
       )}
       {isOutdated && draft.step !== "saving" && !isSaved && (
@@ -58,6 +59,7 @@ export function Editor({ name, draft, live }: EditorProps) {
       {draft.conflict && draft.step === "edit" && !isSaved && (
         <Conflict original={draft.conflict.original} current={current} />
       )}
+      <KeyRules name={name} failure={draft.failure} />
       {draft.step === "edit" ? <Input name={name} draft={draft} /> : <Review name={name} draft={draft} />}
     </>
   );

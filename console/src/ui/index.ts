@@ -8,7 +8,7 @@ export { Card, Empty, Facts, Page, Stat, Tabs } from "./layout";
 export { hrefOfKey, LeaseLink } from "./links";
 export { Pager, usePages } from "./pager";
 export * from "./route";
-export { Badge, Loaded, Meter, Notice, OutcomeNotice, toast } from "./status";
+export { Badge, Loaded, Meter, Notice, OutcomeNotice, sentence, toast } from "./status";
 export { type Column, Table } from "./table";
 export { useTheme } from "./theme";
 export { Age, useNow } from "./time";
