@@ -27,7 +27,7 @@ target_link_libraries(holdfast_simulated PUBLIC holdfast_schema tl::expected SQL
 
 # The simulator is a library, so that more than one program can run worlds.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/catalog/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/clients/*.cc)
+     ${CMAKE_CURRENT_SOURCE_DIR}/catalog/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/clients/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/rules/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/broken_invariant.cc)
 add_library(holdfast_sim STATIC ${sources})
 holdfast_join_sources(holdfast_sim)

@@ -98,10 +98,18 @@ enum class Figure : std::size_t {
   kClientsRestored,  ///< a backup was restored while the clients kept running
   kHealthRestored,   ///< a renewal showed that a restore had undone a report
   kOverloads,        ///< the members read no request for over a TTL
+
+  // Only in worlds with rules.
+  kRuleViolated,      ///< a client reported that a rule rejected its write
+  kRuleSatisfied,     ///< a value was written under a rule with a type
+  kLeasedKeyDeleted,  ///< a leased or held key was deleted under no-delete
+  kReleaseKeptValue,  ///< a release with a violating value kept the old value
+  kRulesRestored,     ///< a cluster began with a backup that contains rules
 };
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
-constexpr std::size_t kFigures = 85;
+constexpr auto kFirstRuleFigure = static_cast<std::size_t>(Figure::kRuleViolated);
+constexpr std::size_t kFigures = 90;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -191,7 +199,12 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "outdated_requests",
                                                  "restores_under_clients",
                                                  "health_restored",
-                                                 "overloads"};
+                                                 "overloads",
+                                                 "rules_violated",
+                                                 "rules_satisfied",
+                                                 "leased_keys_deleted",
+                                                 "releases_kept_values",
+                                                 "rules_restored"};
   return kNames[static_cast<std::size_t>(figure)];
 }
 

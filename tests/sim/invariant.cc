@@ -84,6 +84,8 @@ std::string_view name_of(Invariant invariant) {
       return "request order";
     case Invariant::kNoFalseLoss:
       return "no false loss";
+    case Invariant::kRules:
+      return "rules";
     case Invariant::kAssertion:
       break;
   }

@@ -47,6 +47,7 @@ enum class Invariant {
   kMembership,     ///< automatic membership adds, removes and sets aside only what its rules allow
   kRequestOrder,   ///< a late or repeated request does not undo a newer request of its lease
   kNoFalseLoss,    ///< a client reports the loss of a lock only after a fault that can cause it
+  kRules,          ///< no write violates a rule that precedes the write in the log
   kAssertion,      ///< the code itself found that it was wrong: no promise of this list
 };
 

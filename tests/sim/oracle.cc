@@ -29,6 +29,7 @@ Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
       revocations_(verdict),
       catalog_(verdict),
       sessions_(verdict, catalog_),
+      rules_(verdict),
       rights_(std::make_unique<RightsChecker>(verdict)) {}
 
 Oracle::~Oracle() = default;
@@ -52,6 +53,7 @@ void Oracle::begin_with(const Backup& backup) {
   health_.begin_with(machine_);
   catalog_.begin_with(machine_);
   sessions_.begin_with(machine_);
+  rules_.begin_with(machine_);
   changes_ = backup.changes;
   for (const config::Change& change : changes_) versions_.changed(change);
   for (const auto& [key, row] : machine_.config().all()) keys_[key] = row.now.revision();
@@ -160,6 +162,7 @@ void Oracle::apply(const raft::Entry& entry) {
   catalog_.check(*command, applied, machine_);
   for (const LeaseId invalid : sessions_.check(*command, applied, machine_))
     leases_[invalid].over = schedule_.now();
+  rules_.check(*command, applied);
   check_effect(*command, applied);
   check_transaction(*command, applied, std::move(ran));
 }
@@ -274,7 +277,8 @@ void Oracle::check_change(const config::Change& change) {
   std::string value(change.value());
   if (refused_.count(value))
     verdict_.fail(Invariant::kHonestOutcome, "a write took effect although it was refused: " + value);
-  if (!written_.emplace(value, change.revision()).second)
+  // The writers of keys with rules also send puts and releases that keep the value.
+  if (!written_.emplace(value, change.revision()).second && !is_rule_key(change.key()))
     verdict_.fail(Invariant::kExactlyOnce, "written twice: " + value);
 }
 

@@ -20,6 +20,7 @@
 #include "tests/sim/operators_word.h"
 #include "tests/sim/order_checker.h"
 #include "tests/sim/revocation_checker.h"
+#include "tests/sim/rules/rule_checker.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/verdict.h"
 #include "tests/sim/versions.h"
@@ -94,6 +95,7 @@ class Oracle {
   const Versions& versions() const { return versions_; }
   const RightsChecker& rights() const { return *rights_; }
   HealthChecker& health() { return health_; }
+  RuleChecker& rules() { return rules_; }
   const CatalogChecker& catalog_checker() const { return catalog_; }
 
   // What clients were told. Values are unique in a world: each names its write.
@@ -158,6 +160,7 @@ class Oracle {
   RevocationChecker revocations_;
   CatalogChecker catalog_;
   SessionChecker sessions_;
+  RuleChecker rules_;
   std::unique_ptr<RightsChecker> rights_;
   Versions versions_;
   std::map<std::pair<LeaseId, std::uint64_t>, RanTransaction> transactions_;  // by their stamps

@@ -166,6 +166,17 @@ const std::vector<SeededBug>& seeded_bugs() {
        kFirstCatalogSeed},
       {"acquire_ignores_the_lock_delay", "a key is acquired during its lock delay", 50, kFirstCatalogSeed},
       {"put_releases_the_key", "a plain put takes a key away from its holder", 50, kFirstCatalogSeed},
+      // rules
+      {"rule_starts_when_applied", "a write is not checked against a rule that is still undecided", 50,
+       kFirstRuleSeed},
+      {"new_leader_skips_the_rules", "a new leader proposes the writes that it could not check yet", 200,
+       kFirstRuleSeed},
+      {"rules_skip_the_second_branch", "only the first branch of a transaction is checked", 50,
+       kFirstRuleSeed},
+      {"rule_rejects_a_retry", "a new rule rejects the retry of a write that was applied", 200,
+       kFirstRuleSeed},
+      {"no_delete_ignores_undecided_puts", "a delete removes a key that an undecided put makes persistent",
+       200, kFirstRuleSeed},
       // auth
       {"revoked_token_keeps_its_watch", "a watch receives changes after its token was revoked", 1500},
       {"token_outlives_its_user", "a user that was removed goes on with its token", 200},

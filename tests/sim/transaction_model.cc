@@ -89,8 +89,8 @@ class Run {
     if (key) numbers.create_revision = key.create_revision();
     if (key) numbers.version = key.version() + 1;
     if (put.keep_lease) numbers.lease = key.lease();
-    key =
-        KeyValue::put(put.key, put.value.view(), numbers, ran_.user, key ? key.extras() : KeyValue::Extras());
+    const std::string_view value = put.keep_value ? key.value() : put.value.view();
+    key = KeyValue::put(put.key, value, numbers, ran_.user, key ? key.extras() : KeyValue::Extras());
   }
   std::size_t make(const DeleteStep& remove) {
     return std::erase_if(keys_, [&](const auto& key) { return remove.range.contains(key.first); });

@@ -14,6 +14,7 @@
 #include "tests/sim/cleaner.h"
 #include "tests/sim/clients/client_world.h"
 #include "tests/sim/past_reader.h"
+#include "tests/sim/rules/rule_clients.h"
 #include "tests/sim/service_owner.h"
 #include "tests/sim/transactor.h"
 
@@ -161,6 +162,11 @@ void World::make_actors() {
     actors_.push_back(std::make_unique<SessionClient>(surroundings(), random_.fork(), i));
   }
   if (options_.has_cleanup) actors_.push_back(std::make_unique<Cleaner>(surroundings(), random_.fork()));
+  for (int i = 0; i < options_.rule_writers; ++i) {
+    actors_.push_back(std::make_unique<RuleWriter>(surroundings(), random_.fork()));
+  }
+  if (options_.rule_writers > 0)
+    actors_.push_back(std::make_unique<RuleOperator>(surroundings(), random_.fork()));
   if (options_.users == 0) return;
   const Surroundings of_users = surroundings();
   for (auto& actor : make_users(of_users, random_.fork(), options_.users))
@@ -208,7 +214,15 @@ void World::begin_cluster() {
 
 void World::upgrade() {
   if (oracle_.machine().feature_level() == options_.node.feature_level) verdict_.count(Figure::kUpgraded);
-  for (auto& member : members_) member->upgrade();
+  Duration delay = {};
+  for (auto& member : members_) {
+    // A member that joins or returns later must support the level that the others may have reached.
+    if (options_.upgrade_pause == Duration() || !find(oracle_.membership(), member->id())) {
+      member->upgrade();
+    } else {
+      schedule_.after(delay += options_.upgrade_pause, [&member] { member->upgrade(); });
+    }
+  }
 }
 
 void World::live() {

@@ -43,9 +43,11 @@ struct WorldOptions {
   int service_owners = 0;
   int checked_instances = 0;
   int session_clients = 0;  ///< with any, each node of the catalog has an agent too
-  /// All members start with `node.feature_level`, and are upgraded together after this time.
+  int rule_writers = 0;     ///< with any, an operator changes the rules of their keys
+  /// All members start with `node.feature_level`, and are upgraded after this time.
   std::optional<Duration> upgrade_after;
-  int users = 0;  ///< clients that need rights; with any, there is an administrator too
+  Duration upgrade_pause = {};  ///< between two members. Zero upgrades all members together.
+  int users = 0;                ///< clients that need rights; with any, there is an administrator too
   Duration trouble = std::chrono::seconds(8);  ///< before everything is healed
   FaultOptions faults;
   ChurnOptions churn;
@@ -79,6 +81,9 @@ constexpr std::uint64_t kLastDrillSeed = 4'000'000'000'000;
 /// The seeds in this range run a ClientWorld.
 constexpr std::uint64_t kFirstClientSeed = 5'000'000'000'001;
 constexpr std::uint64_t kLastClientSeed = 6'000'000'000'000;
+/// The seeds in this range have rules for keys. Other seeds have none.
+constexpr std::uint64_t kFirstRuleSeed = 7'000'000'000'001;
+constexpr std::uint64_t kLastRuleSeed = 8'000'000'000'000;
 
 WorldOptions draw_options(std::uint64_t seed);
 

@@ -213,6 +213,23 @@ void draw_catalog(std::uint64_t seed, WorldOptions& options) {
   if (options.old_cluster != 0) options.old_cluster = random.between(kFirstCatalogSeed, kLastCatalogSeed);
 }
 
+/// A world with rules has few other clients, so that its time goes to the rules.
+void draw_rules(std::uint64_t seed, WorldOptions& options) {
+  if (seed < kFirstRuleSeed || seed > kLastRuleSeed) return;
+  Random random(seed ^ 0x201e5201e5);
+  options.rule_writers = static_cast<int>(random.between(2, 3));
+  options.writers = options.watchers = 1;
+  options.lockers = options.loyal_clients = options.service_owners = options.users = 0;
+  options.transactors = options.past_readers = options.checked_instances = 0;
+  options.lockers_with_modes.clear();
+  // The backup must contain rules too.
+  if (options.old_cluster != 0) options.old_cluster = random.between(kFirstRuleSeed, kLastRuleSeed);
+  if (options.upgrade_after || options.old_cluster != 0 || !random.chance(20)) return;
+  options.node.feature_level = state::level::kRules - 1;
+  options.upgrade_after = options.trouble / 5;
+  options.upgrade_pause = options.trouble / 20;
+}
+
 /// With the server's default timeouts.
 WorldOptions draw_drill(std::uint64_t seed) {
   Random random(seed);
@@ -272,6 +289,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_nesting(seed, options);
   draw_cleanup(seed, options);
   draw_catalog(seed, options);
+  draw_rules(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   options.disk.tears = options.voters > 1 && random.chance(25);
   if (options.disk.tears) options.faults.damaged_commit = 6;

@@ -90,10 +90,10 @@ void SessionChecker::created(const catalog::Session& session, const state::Reply
   if (reply) sessions_.emplace(std::get<state::LeaseGranted>(*reply).lease, session);
 }
 
-/// The workload's transactions contain only puts.
+/// Transactions on the keys of sessions contain only puts, and no request mixes these keys with others.
 void SessionChecker::follow(const state::Operation& operation, const state::ReplyBody& reply) {
   if (const auto* const edit = std::get_if<state::EditKeys>(&operation)) {
-    edited(*edit, std::get<state::KeysEdited>(reply));
+    if (is_session_key(edit->edits.front().key)) edited(*edit, std::get<state::KeysEdited>(reply));
   } else if (const auto* const put = std::get_if<config::Put>(&operation)) {
     plain_put(put->key, put->value, put->lease);
   } else if (const auto* const removal = std::get_if<config::Delete>(&operation)) {

@@ -19,8 +19,8 @@ int main(int argc, char** argv) {
   auto* seed = app.add_option(
       "--seed", batch.first_seed,
       "the first seed (1); worlds with a catalog start at " + std::to_string(kFirstCatalogSeed) +
-          ", drills at " + std::to_string(kFirstDrillSeed) + ", and worlds of the client protocol at " +
-          std::to_string(kFirstClientSeed));
+          ", drills at " + std::to_string(kFirstDrillSeed) + ", worlds of the client protocol at " +
+          std::to_string(kFirstClientSeed) + ", and worlds with rules at " + std::to_string(kFirstRuleSeed));
   auto* seeds = app.add_option("--seeds", batch.seeds, "how many (1; with --minutes: as many as fit)")
                     ->check(CLI::PositiveNumber);
   auto* minutes = app.add_option("--minutes", batch.minutes, "stop after so long; fractions too")
