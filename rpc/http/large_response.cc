@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "net/buffer_budget.h"
+#include "rpc/http/transport/channel.h"
 
 namespace holdfast::rpc::http {
 
@@ -24,8 +25,10 @@ bool may_buffer_in_turns(const ProtocolContext& context, const LargeBody& body) 
 class LargeResponse {
  public:
   LargeResponse(Client& client, Response& response, kj::HttpHeaders headers, LargeBody body)
-      : context_(client.context),
-        trace_(client.trace),
+      : channel_(client.channel),
+        timing_(kj::heap(kj::defer([&context = client.context, trace = client.trace] {
+          context.slow_calls.response_sent(*trace, context.loop.now());
+        }))),
         response_(response),
         headers_(kj::mv(headers)),
         body_(std::move(body)),
@@ -39,8 +42,6 @@ class LargeResponse {
     if (body_.rest) output_.add_generator([this](std::string& out) { return generate(out); });
     update_charge();
   }
-
-  ~LargeResponse() noexcept(false) { context_.slow_calls.response_sent(*trace_, context_.loop.now()); }
 
   kj::Promise<void> send() {
     if (body_.is_buffered) {
@@ -69,7 +70,10 @@ class LargeResponse {
 
   kj::Promise<void> write() {
     kj::Promise<void> written = text_.empty() ? kj::READY_NOW : stream_->write(text_.data(), text_.size());
-    if (output_.empty()) return written;
+    if (output_.empty()) {
+      channel_.keep_until_sent(kj::mv(timing_));
+      return written;
+    }
     return written.then([this] {
       text_.clear();
       return next_slice().then([this] { return write(); });
@@ -82,8 +86,8 @@ class LargeResponse {
                                   : source + text_.size());
   }
 
-  ProtocolContext& context_;
-  const std::shared_ptr<const ReadTrace> trace_;
+  Channel& channel_;
+  kj::Own<void> timing_;  // logs a slow response when it is destroyed
   Response& response_;
   const kj::HttpHeaders headers_;
   LargeBody body_;

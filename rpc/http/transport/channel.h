@@ -38,6 +38,9 @@ class Channel {
   virtual void start_waiting() {}
   /// HTTP/1.1: closes the connection after the response.
   virtual void close_after_response() {}
+  /// Destroys `token` when the output so far has been sent, or when the channel ends. An HTTP/2 stream ends
+  /// with its response.
+  virtual void keep_until_sent(kj::Own<void> token) { until_sent_ = kj::mv(token); }
   /// Null in HTTP/2.
   virtual IoStream* http1_stream() { return nullptr; }
   bool is_http1() { return http1_stream() != nullptr; }
@@ -64,6 +67,7 @@ class Channel {
  private:
   bool is_stopping_ = false;
   bool is_closing_ = false;
+  kj::Own<void> until_sent_;
   // These two take 1 KiB, so they are created only when needed.
   kj::Own<kj::PromiseFulfiller<void>> closing_fulfiller_;
   kj::ForkedPromise<void> closing_ = nullptr;

@@ -54,6 +54,7 @@ class Http1Connection final : public net::ServedConnection,
   struct Exchange;
 
   void close_after_response() override;
+  void keep_until_sent(kj::Own<void> token) override { stream_.keep_until_sent(kj::mv(token)); }
   IoStream* http1_stream() override { return &stream_; }
   void input_changed() override;
   void input_ended(const std::optional<Error>& why) override;

@@ -113,6 +113,8 @@ void IoStream::received(std::string_view bytes) {
 void IoStream::fill(std::string& out) {
   if (websocket_ && !finished_) outgoing_ += websocket_->take_pong();
   out.swap(outgoing_);
+  until_written_ = kj::mv(until_filled_);
+  if (out.empty()) until_written_ = nullptr;
   if (outgoing_.capacity() >= net::BufferCharge::kUnitBytes) outgoing_.shrink_to_fit();
   outgoing_charge_.set(0);
   KJ_IF_MAYBE (room, room_) {

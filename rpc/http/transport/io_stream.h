@@ -53,6 +53,8 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   bool has_room() const;
   /// Errors: DISCONNECTED if the connection is lost.
   kj::Promise<void> when_room();
+  /// Destroys `token` when the output so far has been sent, or with the stream.
+  void keep_until_sent(kj::Own<void> token) { until_filled_ = kj::mv(token); }
 
   /// Discards the input and ends the output. After `done`, the stream can be destroyed without losing output.
   /// `done` itself must not destroy the stream.
@@ -99,6 +101,8 @@ class IoStream final : public kj::AsyncIoStream, private net::ByteStream::Handle
   std::string outgoing_;
   net::BufferCharge outgoing_charge_;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> room_;  // for the write that waits
+  kj::Own<void> until_filled_;                           // belongs to outgoing_
+  kj::Own<void> until_written_;                          // belongs to the output of the last fill()
   Callback<void()> finished_;
   net::ByteStream stream_;  // the last: it calls the others
 };
