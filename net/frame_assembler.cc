@@ -14,12 +14,12 @@ namespace {
 
 constexpr std::size_t kWord = 8;
 
+/// Compilers turn this expression into one load, but not the equivalent loop.
 std::uint32_t little_endian(std::span<const std::byte> bytes, std::size_t at) {
-  std::uint32_t value = 0;
-  for (std::size_t i = 0; i < 4; ++i) {
-    value |= std::to_integer<std::uint32_t>(bytes[at + i]) << (8 * i);
-  }
-  return value;
+  const auto byte = [first = &bytes.subspan(at, 4).front()](int i) {
+    return std::to_integer<std::uint32_t>(first[i]);
+  };
+  return byte(0) | byte(1) << 8 | byte(2) << 16 | byte(3) << 24;
 }
 
 }  // namespace

@@ -234,10 +234,10 @@ Callback<void()> Call::time_sending() const {
 
 void Call::finish(Result<Answer>&& answer) {
   ordering_.finish(answer);
-  metrics_.finish(context_.counters, context_.slow_calls, context_.node, context_.loop.recent(), options_,
-                  request_, routing_.route().is_read(), answer);
-  if (options_.caller)
-    count_outcome(context_.accounts, context_.gate, context_.loop.recent(), options_, request_, answer);
+  const Instant now = context_.loop.recent();
+  metrics_.finish(context_.counters, context_.slow_calls, context_.node, now, options_, request_,
+                  routing_.route().is_read(), answer);
+  if (options_.caller) count_outcome(context_.accounts, context_.gate, now, options_, request_, answer);
   if (audit_.is_open()) {
     audit_.close(*context_.audit, context_.gate, context_.node.wall_time(), identity_.user(), options_,
                  request_, answer);
