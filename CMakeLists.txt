@@ -35,7 +35,7 @@ include(cmake/Compiler.cmake)
 include(cmake/Module.cmake)
 
 if(NOT HOLDFAST_SERVER)
-  foreach(folder base schema storage tls net client cli)
+  foreach(folder base schema config storage tls net client cli)
     add_subdirectory(${folder})
   endforeach()
   return()

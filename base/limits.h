@@ -21,8 +21,8 @@ constexpr std::size_t kMaxTags = 1024;
 constexpr std::size_t kMaxMetadataPairs = 1024;
 constexpr std::size_t kMaxMetadataBytes = 4 * kKiB;  // one key or value
 constexpr std::size_t kMaxLeasesPerCall = 10'000;
-constexpr std::size_t kMaxTransactionOperations = 128;      // and comparisons, unless options say
-constexpr std::size_t kMostTransactionOperations = 10'000;  // what options may say
+constexpr std::size_t kMaxEtcdTransactionOperations = 128;  // and comparisons, unless options say
+constexpr std::size_t kMostTransactionOperations = 10'000;  // the default of the native API
 constexpr std::size_t kMostTransactionNesting = 8;          // what kMaxNesting leaves to an answer
 constexpr std::size_t kMostComparedKeys = 1'000'000;        // by all comparisons of a transaction
 constexpr std::chrono::milliseconds kMinLeaseTtl{100};

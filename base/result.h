@@ -76,6 +76,7 @@ enum class Reason : std::uint8_t {
   kSessionExpired,   ///< with kLeaseNotFound: the missing lease is the call's session
   kAlreadyReleased,  ///< with kNotHolder: a release has ended the hold of this token
   kQuotaExceeded,    ///< with kDiskFull: a named quota rejected the write
+  kRuleViolated,     ///< with kInvalidArgument: a rule of the keys rejected the write
 };
 
 struct Error {

@@ -64,6 +64,7 @@ struct Context {
 using Chosen = std::function<int(Context&)>;
 
 void add_config_commands(CLI::App& app, Chosen& chosen);
+void add_rule_commands(CLI::App& app, Chosen& chosen);
 void add_lease_commands(CLI::App& app, Chosen& chosen);
 void add_register_command(CLI::App& app, Chosen& chosen);
 void add_deregister_command(CLI::App& app, Chosen& chosen);

@@ -130,7 +130,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
     app.group(title);  // commands inherit it
     for (const auto add : adders) add(app, chosen);
   };
-  group("Keys", {add_config_commands, add_lease_commands});
+  group("Keys", {add_config_commands, add_rule_commands, add_lease_commands});
   group("Locks", {add_lock_command, add_locks_commands, add_runs_commands, add_election_commands});
   group("Services", {add_register_command, add_deregister_command, add_registry_commands, add_check_commands,
                      add_render_command});

@@ -1,1 +1,2 @@
 holdfast_module(config LINK holdfast_base)
+target_link_libraries(holdfast_config PRIVATE nlohmann_json::nlohmann_json)

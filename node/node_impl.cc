@@ -72,6 +72,10 @@ Result<void> check_entry(std::size_t bytes, std::uint16_t feature_level) {
                                         " until all members run this version");
 }
 
+Error new_leader_error() {
+  return {Errc::kUnavailable, "the new leader is catching up with its log; try again"};
+}
+
 }  // namespace
 
 Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
@@ -385,6 +389,8 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
   if (auto allowed = state::check_level(state::level_of(operation), machine_->feature_level()); !allowed) {
     return allowed;
   }
+  Result<RuleGuard::Reservation> guarded = rule_guard_.admit(command, is_serving_leader_);
+  if (!guarded) return fail(std::move(guarded.error()));
   std::vector<LeaseId> ends = ends_of(operation);
   first_commands_.queued(operation);
   const Instant at = now();
@@ -395,7 +401,8 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
   if (Result<void> fits = check_entry(entry->size(), machine_->feature_level()); !fits) return fits;
   const bool bounded = timeout.has_value();
   std::size_t growth_bytes = 0;
-  Result<ScopeQuotas::Reservation> reservation;
+  using Reservation = std::shared_ptr<void>;
+  Result<Reservation> reservation;
   if (bounded) {
     if (Result<void> room = proposals_.has_room(entry->size()); !room) return room;
     const bool is_stalled = checkpointer_.backlog() == Checkpointer::Backlog::kStalled;
@@ -405,6 +412,7 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
     reservation = scope_quotas_.admit(command);
     if (!reservation) return fail(rejection(command, reservation.error()));
   }
+  if (*guarded) reservation = std::make_shared<std::pair<Reservation, Reservation>>(*guarded, *reservation);
   // Otherwise start_leading() reports them.
   if (is_serving_leader_) {
     for (LeaseId lease : ends) lease_clock_.end_proposed(lease);
@@ -419,7 +427,7 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
 /// Until a new leader has applied the entries of earlier terms, it cannot recognize the retry of a write.
 Error Node::Impl::rejection(const state::Command& command, Error error) const {
   if (is_serving_leader_ || !command.stamp.session) return error;
-  return {Errc::kUnavailable, "the new leader is catching up with its log; try again"};
+  return new_leader_error();
 }
 
 void Node::Impl::post_flush() {
@@ -611,6 +619,9 @@ void Node::Impl::start_leading() {
   cluster_clock_.start(machine_->time(), now());
   lease_clock_.start(machine_->leases(), now());
   for (LeaseId lease : proposals_.waiting_ends()) lease_clock_.end_proposed(lease);
+  // The waiting commands arrived before this member knew the current rules.
+  if (rule_guard_.must_check_again() && !HOLDFAST_SEEDED_BUG(new_leader_skips_the_rules))
+    proposals_.refused(new_leader_error());
   duties_.start_leading();
   timeline_.start_leading();
   founding_wait_.start_leading(now() + kFoundingTimeouts * options_.raft.election_timeout);

@@ -10,6 +10,7 @@
 #include "node/driver.h"
 #include "node/leader/first_commands.h"
 #include "node/leader/leader_duties.h"
+#include "node/leader/rule_guard.h"
 #include "node/leader/timeline_duty.h"
 #include "node/leader/user_setup.h"
 #include "node/lifetime.h"
@@ -150,6 +151,7 @@ class Node::Impl final : public DriverListener {
   ClusterClock cluster_clock_;
   WallClock wall_clock_;
   ScopeQuotas scope_quotas_{*machine_};
+  RuleGuard rule_guard_{*machine_};
   Proposals proposals_;
   MemoryQuota memory_{options_.name, options_.bounds.memory, *machine_, ports_.logging};
   FirstCommands first_commands_;

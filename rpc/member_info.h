@@ -43,7 +43,8 @@ struct DataDirectory {
 /// What clients may ask of this member, as its options say.
 struct RequestLimits {
   std::size_t bytes = limits::kMaxRequestBytes;  ///< of keys and values in one write
-  std::size_t operations = limits::kMaxTransactionOperations;
+  std::size_t operations = limits::kMostTransactionOperations;
+  std::size_t etcd_operations = limits::kMaxEtcdTransactionOperations;
   /// Watches through etcd's API that ask for it are told their progress after so long without a change.
   Duration watch_progress = std::chrono::minutes(10);
   /// Streams through etcd's API that ask for a leader end after so long without one: three election timeouts.

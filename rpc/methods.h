@@ -22,6 +22,7 @@
 #include "rpc/methods/locks.h"
 #include "rpc/methods/maintenance.h"
 #include "rpc/methods/quotas.h"
+#include "rpc/methods/rules.h"
 #include "rpc/methods/runs.h"
 #include "rpc/methods/services.h"
 #include "rpc/methods/transactions.h"
@@ -34,7 +35,7 @@ namespace holdfast::rpc {
 using Request = std::variant<
     // Keys
     config::Put, DeleteRange, GetRange, Compact, Transact, ListChanges, FindRevision, BrowseKeys, SearchKeys,
-    WatchKeys, HashKeys,
+    WatchKeys, HashKeys, state::SetRule, state::RemoveRule, ListRules,
     // Leases
     state::GrantLease, state::RevokeLease, KeepAlive, ShowLease, ListLeases, ListLeaseIds, ListLocalLeaseIds,
     ListAttachedKeys, state::RevokeLeases,
@@ -51,7 +52,7 @@ using Request = std::variant<
     ListEvents, ListLosses,
     // The cluster
     NewestRevision, ListMembers, AddMember, PromoteMember, RemoveMember, ReplaceMember, ResizeCluster,
-    TransferLeadership, AwaitEndpoints, ShowStatus,
+    TransferLeadership, AwaitEndpoints, ShowStatus, CompareHistory,
     // Clients and quotas
     ShowClients, state::SetQuota, state::RemoveQuota, ListQuotas,
     // Users and roles

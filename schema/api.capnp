@@ -22,7 +22,7 @@ struct Error {
   # A more specific cause than the code. Empty or absent if there is none. `session_expired` comes with
   # `lease_not_found` if the missing lease is the request's session. `already_released` comes with `not_holder` if a release
   # without a session names a token that was released recently. `quota_exceeded` comes with `disk_full` if a named quota
-  # rejected the write.
+  # rejected the write. `rule_violated` comes with `invalid_argument` if a rule of the keys rejected the write.
 }
 
 struct Outcome(T) {
@@ -297,6 +297,51 @@ interface Config {
   # - text: The text to find in the key names.
   # - ignoreCase: If true, uppercase and lowercase ASCII letters match each other.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  setRule @10 (call :Call, rule :Rule) -> (outcome :Outcome(Done));
+  # Creates or replaces the rule of a range of keys. Every later write must satisfy the rule, but existing values are not
+  # checked. It requires feature level 12. See docs/reference/rules.md.
+  # - rule: Required. The rule and its range.
+
+  removeRule @11 (call :Call, range :Range0) -> (outcome :Outcome(Done));
+  # Removes the rule of a range of keys. The request fails with `key_not_found` if no rule has exactly this range.
+  # - range: Required. The range of the rule.
+
+  rules @12 (call :Call, prefix :Data, serializable :Bool, page :Page) -> (outcome :Outcome(RuleList));
+  # Lists the rules of keys. A caller without the permission to read the cluster sees only the rules in whose ranges it has
+  # a permission.
+  # - prefix: Lists only the rules that apply to a key with this prefix. Empty lists all rules.
+  # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  struct Rule {
+    # A restriction on the writes of a range of keys. The ranges of two rules must be nested or separate.
+
+    range @0 :Range0;               # Required. The keys to which the rule applies.
+    type @1 :ValueType;             # The type of the values.
+    min @2 :Text;                   # The lowest int, number or duration, written like a value. Empty sets no bound.
+    max @3 :Text;                   # The highest int, number or duration, written like a value. Empty sets no bound.
+    allowed @4 :List(Text);         # The allowed values of the type `enum`.
+    noDelete @5 :Bool;              # If true, the keys cannot be deleted, and cannot be attached to a lease.
+  }
+
+  enum ValueType {
+    # The values that a rule accepts.
+
+    any @0;                         # Any value.
+    int @1;                         # A decimal integer whose magnitude is below 2^53.
+    number @2;                      # A finite decimal number.
+    bool @3;                        # true, false, yes, no, on, off, 1 or 0.
+    duration @4;                    # A duration such as 500ms or 1m30s, or a number of seconds.
+    enum @5;                        # One of the strings in `allowed`.
+    json @6;                        # A JSON document.
+  }
+
+  struct RuleList {
+    # A list of rules.
+
+    rules @0 :List(Rule);           # The rules in order of their first keys. A rule comes before the rules within its range.
+    page @1 :PageEnd;               # The cursor of the next page.
+  }
 
   struct Listing {
     # One page of key names, in ascending order.
@@ -1209,8 +1254,20 @@ interface Cluster {
 
   quotas @17 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(QuotaList));
   # Lists the memory quotas with their use. A caller without the permission to read the cluster sees only the quotas in whose
-  # scopes it may read or write.
+  # scopes it has a permission.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
+
+  compareHistory @18 (call :Call, seen :Position) -> (outcome :Outcome(HistoryComparison));
+  # Reports whether the cluster has lost data that a client has seen. The read is linearizable. A client that finds its keys
+  # missing can thus distinguish a cluster that started again without its data from a deletion and from a restore.
+  # - seen: Required. The position at which the client last saw its keys.
+
+  struct HistoryComparison {
+    # The relation between the cluster's history and a client's position.
+    lost @0 :Bool;
+    # True if the history does not contain the position and did not begin with a restore. False if that cannot be decided.
+    restored @1 :Bool;              # True if the history began with the restore of a backup.
+  }
 
   struct Scope {
     # A range of names.

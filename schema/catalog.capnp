@@ -53,7 +53,10 @@ struct Edit {
 
 struct CreateSession { session @0 :Session; leaseTtlMs @1 :UInt64; agentAddress @2 :Text; }
 
-struct KeyEdit { verb @0 :UInt8; key @1 :Data; value @2 :Data; flags @3 :UInt64; index @4 :UInt64; session @5 :UInt64; }
+struct KeyEdit {
+  verb @0 :UInt8; key @1 :Data; value @2 :Data; flags @3 :UInt64; index @4 :UInt64; session @5 :UInt64;
+  keepsValue @6 :Bool;  # from feature level 12 on
+}
 
 struct KeysEdited {
   revision @0 :UInt64;

@@ -70,6 +70,8 @@ struct Command {
     forgetRuns @58 :ForgetRuns;
     acquireWithRetention @59 :AcquireWithRetention;
     revokeEndedToken @60 :RevokeToken;
+    setRule @61 :SetRule;
+    removeRule @62 :RemoveRule;
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -170,6 +172,8 @@ struct AcquireExtended { terms @0 :AcquireOnTerms; inside @1 :List(UInt64); atLe
 struct AcquireWithRetention { acquire @0 :AcquireExtended; keepMs @1 :UInt64; }
 struct ForgetRuns { prefix @0 :Text; olderThanMs @1 :UInt64; }
 struct RevokeLeases { leases @0 :List(UInt64); force @1 :Bool; }
+struct SetRule { begin @0 :Data; end @1 :Data; type @2 :UInt8; min @3 :Text; max @4 :Text; allowed @5 :List(Text); noDelete @6 :Bool; }
+struct RemoveRule { begin @0 :Data; end @1 :Data; }
 struct SetQuota { name @0 :Text; scopes @1 :List(StoredRight); bytes @2 :UInt64; warn @3 :Bool; }
 struct Downgrade { lock @0 :Text; lease @1 :UInt64; token @2 :UInt64; }
 struct Succession { lock @0 :Text; token @1 :UInt64; successor @2 :Text; }

@@ -15,12 +15,14 @@ namespace holdfast {
 constexpr std::string_view name_of(Reason reason) {
   if (reason == Reason::kSessionExpired) return "session_expired";
   if (reason == Reason::kQuotaExceeded) return "quota_exceeded";
+  if (reason == Reason::kRuleViolated) return "rule_violated";
   return reason == Reason::kAlreadyReleased ? "already_released" : "";
 }
 
 /// A reason from a later version reads as Reason::kNone.
 constexpr Reason reason_named(std::string_view name) {
-  for (const Reason reason : {Reason::kSessionExpired, Reason::kAlreadyReleased, Reason::kQuotaExceeded}) {
+  for (const Reason reason :
+       {Reason::kSessionExpired, Reason::kAlreadyReleased, Reason::kQuotaExceeded, Reason::kRuleViolated}) {
     if (name == name_of(reason)) return reason;
   }
   return Reason::kNone;

@@ -131,6 +131,16 @@ bool has_access(const Tables& tables, UserId user, const Use& use) {
   return found != nullptr && may_use(tables, user, *found, use);
 }
 
+bool may_see_scope(const Tables& tables, UserId user, What what, const config::KeyRange& scope) {
+  if (tables.auth.mode() != auth::Mode::kOn) return true;
+  const auto may = [&](How how) {
+    return has_access(tables, user, {how, What::kCluster}) ||
+           has_access(tables, user, {how, what, scope, {}, true});
+  };
+  return may(How::kRead) || may(How::kAdminister) ||
+         has_access(tables, user, {How::kWrite, what, scope, {}, true});
+}
+
 bool allows_plain_put(const Tables& tables, UserId id, const config::Put& put) {
   const auth::User* const user = put.lease ? nullptr : tables.auth.find(id);
   const std::string_view next_key(put.key.c_str(), put.key.size() + 1);  // the key and a zero byte

@@ -378,6 +378,7 @@ void OperationTraits<EditKeys>::encode(const EditKeys& edit, auto to) {
     out.setFlags(one.flags);
     out.setIndex(one.index.value());
     out.setSession(one.session.value());
+    out.setKeepsValue(one.keeps_value);
   }
 }
 
@@ -388,7 +389,7 @@ Result<EditKeys> OperationTraits<EditKeys>::decode(auto from, const Blob& bytes)
     if (verb > KeyEdit::Verb::kCheckNotExists || in.getKey().size() > limits::kMaxKeyBytes)
       return fail(Errc::kCorrupt, "a command has an invalid edit of a key");
     edit.edits.push_back({verb, string_of(in.getKey()), bytes.part(view_of(in.getValue())), in.getFlags(),
-                          Revision(in.getIndex()), LeaseId(in.getSession())});
+                          Revision(in.getIndex()), LeaseId(in.getSession()), in.getKeepsValue()});
   }
   return edit;
 }

@@ -15,6 +15,7 @@
 #include "state/operations/change_auth.h"
 #include "state/operations/change_catalog.h"
 #include "state/operations/change_quota.h"
+#include "state/operations/change_rule.h"
 #include "state/operations/compact_history.h"
 #include "state/operations/compare_states.h"
 #include "state/operations/correct_wall_time.h"
@@ -55,7 +56,7 @@ using Operation =
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
                  lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword,
                  ChangeCatalog, CreateSession, EditKeys, CorrectWallTime, RecordCluster, SetQuota,
-                 RemoveQuota, RevokeLeases, ForgetRuns>;
+                 RemoveQuota, RevokeLeases, ForgetRuns, SetRule, RemoveRule>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

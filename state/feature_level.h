@@ -47,6 +47,7 @@ constexpr std::uint16_t kLeaseOrder = kJudgedClaimsLevel;
 constexpr std::uint16_t kLargeValues = kLeaseOrder;  ///< a checkpoint stores each large value once
 constexpr std::uint16_t kRepair = kLeaseOrder;       ///< members understand raft::Repair
 constexpr std::uint16_t kQuotas = kLeaseOrder;
+constexpr std::uint16_t kRules = kLeaseOrder;
 /// Bulk revocation of leases, and forgetting and retention of runs.
 constexpr std::uint16_t kCleanup = kLeaseOrder;
 constexpr std::uint16_t kRevocations = kLeaseOrder;  ///< explicit revocations of tokens are recorded

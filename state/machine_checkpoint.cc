@@ -127,7 +127,9 @@ void load_tracked(Tables& tables, std::size_t table, RowReader& read) {
   if (table < kEventsTable) return load_catalog(tables, table, read);
   if (table < kQuotasTable) return load_timeline(tables.timeline.rows(), table, read);
   const std::string name = read.text();
-  tables.quotas.load(name, read_quota_row(read));
+  if (table == kQuotasTable) return tables.quotas.load(name, read_quota_row(read));
+  const config::RuleScope scope{{name, read.text()}};
+  tables.rules.rows().load(scope, read_rule_row(read));
 }
 
 /// Calls `visit` with the position and the rows of each TrackedTable.
@@ -144,6 +146,7 @@ void for_each_tracked_table(Tables& tables, const auto& visit) {
   visit(kEventMembersTable, tables.timeline.rows().members);
   visit(kQuotasTable, tables.quotas);
   visit(kRevocationsTable, tables.auth.revocations());
+  visit(kRulesTable, tables.rules.rows());
 }
 
 void load_outcome(Sessions& sessions, RowReader& read) {
@@ -349,7 +352,7 @@ Result<void> Machine::Impl::load(std::size_t table, const Row& row) {
       break;
     }
     default:
-      if (table > kQuotasTable)
+      if (table > kRulesTable)
         return fail(Errc::kCorrupt, "the checkpoint has a table that this version does not know");
       load_tracked(*this, table, read);
   }
@@ -447,7 +450,7 @@ Result<void> Machine::Impl::finish_loading(const ValueReader& read_value) {
   catalog_editor().finish_loading();
   registry_changes.clear();
   registry.take_former();
-  return measure_quotas(*this);
+  return all_of(rules.rebuild(), measure_quotas(*this));
 }
 
 }  // namespace holdfast::state

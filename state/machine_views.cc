@@ -70,7 +70,7 @@ std::size_t Machine::rows_pending() const {
          impl_->locks.pending() + impl_->sessions.pending() + impl_->member_changes.pending() +
          impl_->member_level_changes.pending() + impl_->epochs.pending() + impl_->history_marks.pending() +
          impl_->auth.pending() + impl_->catalog.pending() + impl_->lock_delays.rows().pending() +
-         impl_->timeline.pending() + impl_->quotas.pending();
+         impl_->timeline.pending() + impl_->quotas.pending() + impl_->rules.rows().pending();
 }
 
 Result<void> Machine::load(std::size_t table, const Row& row) { return impl_->load(table, row); }

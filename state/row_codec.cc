@@ -181,6 +181,9 @@ void add_key(Row& row, std::uint64_t number) { add(row, cell(number)); }
 void add_key(Row& row, timeline::Timeline::Subject subject) {
   add(row, cell(static_cast<std::uint64_t>(subject.first)), Blob(std::move(subject.second)));
 }
+void add_key(Row& row, config::RuleScope scope) {
+  add(row, Blob(std::move(scope.begin)), Blob(std::move(scope.end)));
+}
 
 void add_cells(Row& row, const timeline::Event& event) {
   add(row, cell(static_cast<std::uint64_t>(event.type)), cell(static_cast<std::uint64_t>(event.cause)),
@@ -285,6 +288,10 @@ void add_cells(Row& row, const auth::Revocations& revocations) {
 void add_cells(Row& row, const Quota& quota) {
   add_cells(row, quota.scopes);
   add(row, cell(quota.bytes), cell(std::uint64_t{quota.warns_only}));
+}
+void add_cells(Row& row, const config::Rule& rule) {
+  add(row, cell(static_cast<std::uint64_t>(rule.type)), rule.min, rule.max, tags_blob(rule.allowed),
+      cell(std::uint64_t{rule.no_delete}));
 }
 
 const Cell* RowReader::next() {
@@ -488,6 +495,12 @@ auth::Revocations read_revocations(RowReader& row) {
 }
 
 Quota read_quota_row(RowReader& row) { return {read_role(row), row.number(), row.number() != 0}; }
+
+config::Rule read_rule_row(RowReader& row) {
+  return {static_cast<config::Rule::Type>(row.number()), row.text(), row.text(),
+          read_cell<schema::Tags>(row, [](auto from) { return read_texts(from.getTags()); }),
+          row.number() != 0};
+}
 
 auth::AccessToken read_token(RowReader& row) {
   return {UserId(row.number()), LeaseId(row.number()), row.time(), row.time()};

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/rows.h"
 #include "config/config_table.h"
+#include "config/rule_table.h"
 #include "lease/lease_table.h"
 #include "lock/claim.h"
 #include "lock/past_holders.h"
@@ -50,6 +51,7 @@ enum TableId : std::size_t {
   kEventMembersTable,
   kQuotasTable,
   kRevocationsTable,
+  kRulesTable,
 };
 
 // Appends the cells of the key: what a removal carries.
@@ -63,6 +65,7 @@ void add_key(Row& row, UserId id);
 void add_key(Row& row, Revision revision);
 void add_key(Row& row, std::uint64_t number);
 void add_key(Row& row, timeline::Timeline::Subject subject);
+void add_key(Row& row, config::RuleScope scope);
 
 // Appends the other cells of the row.
 void add_cells(Row& row, std::uint64_t meta);
@@ -86,6 +89,7 @@ void add_cells(Row& row, const auth::Rights& rights);
 void add_cells(Row& row, const auth::AccessToken& token);
 void add_cells(Row& row, const auth::Revocations& revocations);
 void add_cells(Row& row, const Quota& quota);
+void add_cells(Row& row, const config::Rule& rule);
 void add_cells(Row& row, const timeline::Event& event);
 void add_cells(Row& row, const timeline::Member& member);
 
@@ -131,6 +135,7 @@ auth::Rights read_role(RowReader& row);
 auth::AccessToken read_token(RowReader& row);
 auth::Revocations read_revocations(RowReader& row);
 Quota read_quota_row(RowReader& row);
+config::Rule read_rule_row(RowReader& row);
 timeline::Event read_event(RowReader& row);
 
 }  // namespace holdfast::state

@@ -245,6 +245,16 @@ std::vector<TableDescription> sharing_tables() {
        {{"user", kInteger}, {"all_before", kInteger}, {"tokens", kBytes}},
        1,
        level::kRevocations},
+      {"rules",
+       {{"range_begin", kBytes},
+        {"range_end", kBytes},
+        {"type", kInteger},
+        {"minimum", kText},
+        {"maximum", kText},
+        {"allowed", kBytes},
+        {"no_delete", kInteger}},
+       2,
+       level::kRules},
   };
 }
 

@@ -14,6 +14,7 @@
 #include "base/tracked_table.h"
 #include "config/config_table.h"
 #include "config/lock_delays.h"
+#include "config/rule_table.h"
 #include "lease/lease_table.h"
 #include "lock/lock_table.h"
 #include "registry/catalog/catalog_editor.h"
@@ -106,6 +107,7 @@ struct Tables {
   auth::AuthTable auth;
   Sessions sessions;
   TrackedTable<std::string, Quota> quotas;  ///< changed only through state/quotas.h
+  config::RuleTable rules;
   timeline::Timeline timeline;
 
   std::map<MemberId, MemberAddress, std::less<>> members;

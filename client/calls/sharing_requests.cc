@@ -5,6 +5,7 @@
 #include "client/calls/pages.h"
 #include "client/calls/wire.h"
 #include "client/client_impl.h"
+#include "schema/rule.h"
 #include "schema/sharing.h"
 
 namespace holdfast::client {
@@ -132,6 +133,48 @@ Result<std::vector<Quota>> Client::quotas() {
     });
   };
   return list_sharing<Quota>(*impl_->runtime, "list the quotas", ask);
+}
+
+Result<void> Client::set_rule(Rule rule) {
+  const auto ask = [rule = std::move(rule)](const sdk::Attempt& attempt) {
+    auto request = attempt.link.config().setRuleRequest();
+    attempt.fill(request.initCall());
+    auto range = request.initRule().initRange();
+    range.setBegin(as_data(rule.begin));
+    range.setEnd(as_data(rule.end));
+    write_rule(rule, request.getRule());
+    return sdk::ask_for_outcome<bool>(kj::mv(request), [](auto) { return true; });
+  };
+  return call_sharing<bool>(*impl_->runtime, "set a rule", session::Repeat::kNever, ask).map([](bool) {});
+}
+
+Result<void> Client::remove_rule(std::string begin, std::string end) {
+  const auto ask = [begin = std::move(begin), end = std::move(end)](const sdk::Attempt& attempt) {
+    auto request = attempt.link.config().removeRuleRequest();
+    attempt.fill(request.initCall());
+    request.initRange().setBegin(as_data(begin));
+    request.getRange().setEnd(as_data(end));
+    return sdk::ask_for_outcome<bool>(kj::mv(request), [](auto) { return true; });
+  };
+  return call_sharing<bool>(*impl_->runtime, "remove a rule", session::Repeat::kNever, ask).map([](bool) {});
+}
+
+Result<std::vector<Rule>> Client::rules(std::string prefix) {
+  const auto ask = [prefix = std::move(prefix)](const sdk::Attempt& attempt, const std::string& cursor) {
+    auto request = attempt.link.config().rulesRequest();
+    attempt.fill(request.initCall());
+    request.setPrefix(as_data(prefix));
+    return sdk::ask_for_page<std::vector<Rule>>(kj::mv(request), cursor, [](auto list) {
+      std::vector<Rule> page;
+      for (const auto in : list.getRules()) {
+        Rule& rule = page.emplace_back(read_rule<Rule>(in));
+        rule.begin = string_of(in.getRange().getBegin());
+        rule.end = string_of(in.getRange().getEnd());
+      }
+      return page;
+    });
+  };
+  return list_sharing<Rule>(*impl_->runtime, "list the rules", ask);
 }
 
 Result<std::uint64_t> Client::revoke_leases(const std::vector<LeaseId>& leases, RevokeOptions options) {

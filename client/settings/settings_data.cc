@@ -1,12 +1,11 @@
 #include "client/settings/settings_data.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <cstdio>
 #include <exception>
 #include <optional>
 
+#include "base/setting_value.h"
 #include "base/text.h"
 
 namespace holdfast::sdk {
@@ -36,26 +35,6 @@ bool is_being_validated(const SettingsData& data) {
 
 bool is_before_key(const SharedSetting& setting, std::string_view key) { return setting->key < key; }
 
-/// Accepts the whole text or nothing, whatever the locale is.
-template <typename Number>
-std::optional<Number> parse_setting_number(std::string_view text) {
-  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(number)) return std::nullopt;
-  return number;
-}
-
-std::optional<bool> parse_setting_bool(std::string_view text) {
-  std::string word(text);
-  for (char& letter : word) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  if (word == "true" || word == "yes" || word == "on" || word == "1") return true;
-  if (word == "false" || word == "no" || word == "off" || word == "0") return false;
-  return std::nullopt;
-}
-
 SharedSetting look_up_setting(const client::SettingsSnapshot::Data& data, std::string_view key) {
   const SettingsSource& source = *data.source;
   if (key.starts_with(source.prefix)) return data.find(key);
@@ -75,9 +54,7 @@ T read_setting(const client::SettingsSnapshot::Data& data, std::string_view key,
                std::optional<T> (*parse)(std::string_view), const char* expected) {
   const SharedSetting setting = look_up_setting(data, key);
   if (!setting) return fallback;
-  std::string_view text = setting->value;
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-  if (const std::optional<T> parsed = parse(trimmed(text))) return *parsed;
+  if (const std::optional<T> parsed = parse(trimmed_setting(setting->value))) return *parsed;
   const auto problem = [&] { return "setting \"" + abbreviated(key) + "\" is not " + expected; };
   if (is_being_validated(data)) {
     running_validation->reject(problem());
@@ -158,17 +135,15 @@ std::string SettingsSnapshot::get_string(std::string_view key, std::string_view 
 }
 
 std::int64_t SettingsSnapshot::get_int(std::string_view key, std::int64_t fallback) const {
-  return sdk::read_setting(*data_, key, fallback, sdk::parse_setting_number<std::int64_t>,
-                           "a 64-bit decimal integer");
+  return sdk::read_setting(*data_, key, fallback, parse_int_setting, "a 64-bit decimal integer");
 }
 
 double SettingsSnapshot::get_double(std::string_view key, double fallback) const {
-  return sdk::read_setting(*data_, key, fallback, sdk::parse_setting_number<double>,
-                           "a finite number such as 0.25");
+  return sdk::read_setting(*data_, key, fallback, parse_number_setting, "a finite number such as 0.25");
 }
 
 bool SettingsSnapshot::get_bool(std::string_view key, bool fallback) const {
-  return sdk::read_setting(*data_, key, fallback, sdk::parse_setting_bool,
+  return sdk::read_setting(*data_, key, fallback, parse_bool_setting,
                            "true, false, yes, no, on, off, 1 or 0");
 }
 

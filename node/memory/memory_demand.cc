@@ -237,6 +237,10 @@ class DemandEstimator {
   MemoryDemand operator()(const state::SetQuota&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::RemoveQuota&) const { return kAlwaysAdmitted; }
 
+  // The total size of the rules is limited, and removing a rule can be necessary to delete keys.
+  MemoryDemand operator()(const state::SetRule&) const { return kAlwaysAdmitted; }
+  MemoryDemand operator()(const state::RemoveRule&) const { return kAlwaysAdmitted; }
+
   // Only members propose these operations, and each stores at most one small record.
   MemoryDemand operator()(const state::AnnounceMember&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::RaiseFeatureLevel&) const { return kAlwaysAdmitted; }

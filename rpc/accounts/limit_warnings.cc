@@ -94,6 +94,7 @@ void check_counts(const state::Tables& tables, Warnings& found) {
   check(tables.auth.users().size(), limits::kMaxUsers, "users");
   check(tables.auth.roles().size(), limits::kMaxRoles, "roles");
   check(tables.quotas.all().size(), state::kMaxQuotas, "quotas");
+  check(tables.rules.all().size(), config::RuleTable::kMaxRules, "rules");
   check(tables.registry.marks().flags().size(), registry::OperatorMarks::kMaxMaintenanceFlags,
         "instances in maintenance");
   if (!close.empty())

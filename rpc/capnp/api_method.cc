@@ -18,7 +18,7 @@ struct ApiTable {
   ApiTable() {
     for (const auto& methods :
          {config_methods(), lease_methods(), lock_methods(), registry_methods(), cluster_methods(),
-          auth_methods(), event_methods(), sharing_methods(), internal_methods()}) {
+          auth_methods(), event_methods(), sharing_methods(), rule_methods(), internal_methods()}) {
       for (const ApiMethod& method : methods) add(method);
     }
   }

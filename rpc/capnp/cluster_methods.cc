@@ -194,6 +194,26 @@ struct RevisionMethod : Translation<&Cluster::Client::revisionRequest, NewestRev
   static Position parse(schema::Done::Reader ok) { return {{}, Revision(ok.getRevision()), ok.getEpoch()}; }
 };
 
+struct CompareHistoryMethod : Translation<&schema::Cluster::Client::compareHistoryRequest, CompareHistory> {
+  static CompareHistory read(Params::Reader in) {
+    const auto seen = in.getSeen();
+    return {{ClusterId(seen.getClusterId()), Revision(seen.getRevision()), seen.getEpoch()}};
+  }
+  static void write(const CompareHistory& request, Params::Builder out) {
+    auto seen = out.initSeen();
+    seen.setClusterId(request.seen.cluster.value());
+    seen.setRevision(request.seen.revision.value());
+    seen.setEpoch(request.seen.epoch);
+  }
+  static void fill(const HistoryComparison& comparison, schema::Cluster::HistoryComparison::Builder ok) {
+    ok.setLost(comparison.is_lost);
+    ok.setRestored(comparison.is_restored);
+  }
+  static HistoryComparison parse(schema::Cluster::HistoryComparison::Reader ok) {
+    return {ok.getLost(), ok.getRestored()};
+  }
+};
+
 // In the order of the schema's numbers.
 static_assert(static_cast<int>(MemberRole::kVoter) == static_cast<int>(Cluster::Part::VOTER) &&
               static_cast<int>(MemberRole::kLearner) == static_cast<int>(Cluster::Part::LEARNER) &&
@@ -350,6 +370,7 @@ std::vector<ApiMethod> cluster_methods() {
   return {api_method<Cluster, SelfMethod>("self"),
           api_method<Cluster, StatusMethod>("status"),
           api_method<Cluster, RevisionMethod>("revision"),
+          api_method<Cluster, CompareHistoryMethod>("compareHistory"),
           api_method<Cluster, MembersMethod>("members"),
           api_method<Cluster, AddMemberMethod>("addMember"),
           api_method<Cluster, PromoteMethod>("promote"),

@@ -88,7 +88,7 @@ class TransactionCall final : public Work, private Call {
 
 std::unique_ptr<Work> begin_transaction(const Invocation& invocation, Responder& responder,
                                         const pb::TxnRequest& asked, Send send) {
-  auto transaction = read_transaction(asked, invocation.context.limits.operations);
+  auto transaction = read_transaction(asked, invocation.context.limits.etcd_operations);
   if (!transaction) {
     responder.end(transaction.error());
     return nullptr;

@@ -140,6 +140,18 @@ Result<Position> NewestRevision::read(const node::Node& node, const Identity& id
   return position_at(node, identity, node.machine().revision());
 }
 
+/// A restore raises the revision by kRestoreJump. A cluster that starts without data stays far below that
+/// revision for as long as a client could still remember the previous history.
+Result<HistoryComparison> CompareHistory::read(const node::Node& node, const Identity& identity) const {
+  const state::Machine& machine = node.machine();
+  const bool is_restored = machine.revision().value() >= limits::kRestoreJump;
+  const std::uint64_t epoch = position_at(node, identity, seen.revision).epoch;
+  const bool is_forgotten = epoch == 0 && machine.epochs().all().size() == state::Epochs::kMost;
+  const bool differs = !check_cluster(identity, seen.cluster) || seen.revision > machine.revision() ||
+                       (seen.epoch != 0 && seen.epoch != epoch && !is_forgotten);
+  return HistoryComparison{differs && !is_restored, is_restored};
+}
+
 std::vector<MemberEntry> member_entries(const raft::Membership& membership) {
   std::map<std::string, MemberEntry> by_name;
   const auto add = [&by_name](const raft::Member& member, MemberRole role) {

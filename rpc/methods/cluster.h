@@ -43,6 +43,22 @@ struct NewestRevision {
   Result<Position> read(const node::Node& node, const Identity& identity) const;
 };
 
+struct HistoryComparison {
+  bool is_lost = false;      ///< the history lacks the position, and did not begin with a restore
+  bool is_restored = false;  ///< the history began with a restore
+};
+
+/// Lets a client distinguish a cluster that has lost its data from a deletion and from a restore.
+struct CompareHistory {
+  Position seen;
+
+  using Declaration =
+      Declare<"compare_history", HistoryComparison, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kAnyMember); }
+  void add_uses(Uses&) const {}  // reveals no more than NewestRevision
+  Result<HistoryComparison> read(const node::Node& node, const Identity& identity) const;
+};
+
 enum class MemberRole { kVoter, kLearner, kJoining, kLeaving };
 struct MemberEntry {
   raft::Member member;

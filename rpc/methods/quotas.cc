@@ -12,14 +12,8 @@ namespace {
 constexpr std::size_t kListedQuotaBytes = 64;
 
 bool may_see_quota(const state::Tables& tables, UserId user, const state::Quota& quota) {
-  if (tables.auth.mode() != auth::Mode::kOn || state::has_access(tables, user, {How::kRead, What::kCluster}))
-    return true;
   return std::ranges::any_of(quota.scopes, [&](const Right& scope) {
-    const auto may = [&](How how) {
-      return state::has_access(tables, user,
-                               {how, static_cast<What>(scope.kind), {scope.begin, scope.end}, {}, true});
-    };
-    return may(How::kRead) || may(How::kWrite);
+    return state::may_see_scope(tables, user, static_cast<What>(scope.kind), {scope.begin, scope.end});
   });
 }
 

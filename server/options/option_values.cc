@@ -157,6 +157,7 @@ Applied apply_request_bytes(const std::string& text, Options& options) {
 
 Applied apply_transaction_operations(const std::string& text, Options& options) {
   if (auto counted = apply_count(text, options.requests.operations); !counted) return counted;
+  options.requests.etcd_operations = options.requests.operations;
   if (options.requests.operations <= limits::kMostTransactionOperations) return {};
   return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be at most " +
                                           std::to_string(limits::kMostTransactionOperations));
@@ -373,7 +374,7 @@ std::vector<OptionValue> options_of_clients() {
        apply_request_bytes},
       {"max-txn-ops", "NUMBER",
        "Maximum number of comparisons in a transaction, and of operations in each of its branches, up to "
-       "10000 [128]",
+       "10000 [10000, and 128 in etcd's API]",
        apply_transaction_operations},
       {"watch-progress-interval", "DURATION",
        "How often an idle etcd API watch receives a progress notification, if it requested them [10m]",

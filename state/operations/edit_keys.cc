@@ -100,13 +100,12 @@ class KeyDraft {
     }
     const bool drops_holder = edit.verb == KeyEdit::Verb::kSet && HOLDFAST_SEEDED_BUG(put_releases_the_key);
     if (edit.verb == KeyEdit::Verb::kUnlock || drops_holder) extras.holder = {};
+    const std::string_view value = edit.keeps_value && present ? present.value() : edit.value.view();
     // An edit that would change nothing keeps the key's revision, so it wakes no query.
-    if (present && !present.lease() && present.extras() == extras && present.value() == edit.value.view())
-      return present;
+    if (present && !present.lease() && present.extras() == extras && present.value() == value) return present;
     const config::KeyValue* const stored = tables_.config.find(edit.key);
     const Revision created = stored != nullptr ? stored->create_revision() : tables_.at();
-    return changed_[edit.key] =
-               config::KeyValue::put(edit.key, edit.value.view(), {created, tables_.at()}, {}, extras);
+    return changed_[edit.key] = config::KeyValue::put(edit.key, value, {created, tables_.at()}, {}, extras);
   }
 
   void run_on_tree(const KeyEdit& edit) {
@@ -162,6 +161,8 @@ std::size_t content_bytes(const EditKeys& edit) {
 Result<void> OperationTraits<EditKeys>::validate(const EditKeys& edit) {
   for (const KeyEdit& one : edit.edits) {
     if (one.verb > KeyEdit::Verb::kCheckNotExists) return fail(Errc::kInvalidArgument, "the verb is unknown");
+    if (one.keeps_value && one.verb != KeyEdit::Verb::kUnlock)
+      return fail(Errc::kInvalidArgument, "only a release can keep the value");
     if (one.key.empty() && !one.is_tree()) return fail(Errc::kInvalidArgument, "the key is empty");
     if (Result<void> fits = check_size("the key", one.key.size(), limits::kMaxKeyBytes); !fits) return fits;
   }

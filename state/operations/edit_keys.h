@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -38,6 +39,7 @@ struct KeyEdit {
   std::uint64_t flags = 0;
   Revision index = {};
   LeaseId session = {};
+  bool keeps_value = false;  ///< of kUnlock: `value` is ignored. Only the leader sets it.
 
   bool is_put() const { return verb <= Verb::kUnlock; }
   bool is_write() const { return verb <= Verb::kDeleteCas; }
@@ -64,7 +66,9 @@ std::size_t content_bytes(const EditKeys& edit);
 
 template <>
 struct OperationTraits<EditKeys> {
-  static std::uint16_t level_of(const EditKeys&) { return level::kCatalog; }
+  static std::uint16_t level_of(const EditKeys& edit) {
+    return std::ranges::any_of(edit.edits, &KeyEdit::keeps_value) ? level::kRules : level::kCatalog;
+  }
   static Result<void> validate(const EditKeys& edit);
   static void add_uses(const EditKeys& edit, Uses& uses) {
     for (const KeyEdit& one : edit.edits) {

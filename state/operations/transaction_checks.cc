@@ -116,9 +116,11 @@ void for_each_nested(const Transaction& transaction, const auto& visit) {
 Result<void> check_operations(const Transaction& transaction, std::size_t left, std::size_t most) {
   const std::size_t used = most_in_one(transaction);
   if (used > left) {
-    return fail(Errc::kLimitExceeded, "the transaction exceeds the limit of " + std::to_string(most) +
-                                          " comparisons, or operations per branch, including nested "
-                                          "transactions; split it, or raise --max-txn-ops");
+    const bool can_raise = most < limits::kMostTransactionOperations;
+    return fail(Errc::kLimitExceeded,
+                "the transaction exceeds the limit of " + std::to_string(most) +
+                    " comparisons, or operations per branch, including nested transactions; split it" +
+                    (can_raise ? ", or raise --max-txn-ops" : ""));
   }
   Result<void> few;
   for_each_nested(transaction, [&](const Transaction& nested) {

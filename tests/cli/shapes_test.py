@@ -265,6 +265,19 @@ class Sharing(SingleNode):
         self.assert_keys(listed["quotas"][0], "name", "scopes", "bytes", "used_bytes", "warn")
         self.assertEqual(self.ok("quota", "remove", "shop"), {"quota": "shop"})
 
+    def test_rules(self):
+        fields = ("scope", "type", "min", "max", "allowed", "no_delete")
+        self.ok("put", "ruled", "x")
+        rule = self.ok("rule", "set", "key:ruled", "--type", "int")
+        self.assert_keys(rule, *fields, "violations")
+        self.assert_keys(rule["violations"][0], "key", "message")
+        listed = self.ok("rule", "list")
+        self.assert_keys(listed, "rules")
+        self.assert_keys(listed["rules"][0], *fields)
+        self.ok("del", "ruled")
+        self.assertEqual(self.ok("rule", "check"), {"violations": []})
+        self.assertEqual(self.ok("rule", "remove", "key:ruled"), {"scope": "key:ruled"})
+
     def test_runs_and_usage(self):
         self.assertEqual(self.run_cli("lock", "job", "--once", "monday", "--", "true").status, 0)
         listed = self.ok("runs")

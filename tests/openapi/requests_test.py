@@ -88,6 +88,27 @@ class Responses(DescribedApi):
         self.ok("auth/check", user="ann", right=right)
         self.ok("auth/listTokens", user="ann")
 
+    def test_rules(self):
+        self.ok("config/setRule", rule={"range": {"prefix": "ruled/"}, "noDelete": True})
+        self.ok("config/setRule", rule={"range": {"key": "ruled/"}, "type": "int", "min": "1"})
+        self.ok("config/setRule", rule={"range": {"key": "ruled/level"}, "type": "enum", "allowed": ["info"]})
+        error = self.error("config/put", put={"key": "ruled/level", "value": "loud"})
+        self.assertEqual((error["code"], error["reason"]), ("invalid_argument", "rule_violated"))
+        first = self.ok("config/rules", prefix="ruled/", page={"limit": 1})
+        second = self.ok("config/rules", **first["next"])
+        rules = first["rules"] + second["rules"] + self.ok("config/rules", **second["next"])["rules"]
+        self.assertEqual([rule["type"] for rule in rules], ["any", "int", "enum"])
+        self.ok("config/removeRule", range={"prefix": "ruled/"})
+        self.assertEqual(self.error("config/removeRule", range={"prefix": "ruled/"})["code"], "key_not_found")
+
+    def test_a_position_is_compared_with_the_history(self):
+        self.ok("config/put", put={"key": "position"})
+        newest = self.ok("cluster/revision")
+        seen = {"revision": newest["revision"], "epoch": newest["epoch"]}
+        self.assertEqual(self.ok("cluster/compareHistory", seen=seen), {"lost": False, "restored": False})
+        self.assertTrue(self.ok("cluster/compareHistory", seen={**seen, "epoch": 1})["lost"])
+        self.assertTrue(self.ok("cluster/compareHistory", seen={"revision": 10**9})["lost"])
+
     def test_clients_and_quotas(self):
         self.ok("cluster/setQuota", name="small", scopes=[{"begin": "small/", "end": "small0"}], bytes=1000)
         self.ok("cluster/setQuota", name="soft", scopes=[{"kind": "locks", "begin": "soft/", "end": "soft0"}], bytes=1, warn=True)

@@ -117,8 +117,9 @@ class Gates : private OtherMembers {
         at.context.protocols.admit({.address = address, .link = std::make_shared<ConnectionRecord>()}),
         token);
   }
-  /// `caller`: null: the member itself. Runs for a tenth of a second.
-  std::unique_ptr<Asking> begin(GatedMember& at, std::shared_ptr<const Caller> caller, Request request) {
+  /// `caller`: null: the member itself. No time passes.
+  static std::unique_ptr<Asking> start(GatedMember& at, std::shared_ptr<const Caller> caller,
+                                       Request request) {
     auto asking = std::make_unique<Asking>(at.context);
     CallOptions options;
     options.caller = std::move(caller);
@@ -126,6 +127,11 @@ class Gates : private OtherMembers {
       asking.answer = std::move(answer);
       asking.is_over = true;
     });
+    return asking;
+  }
+  /// Like start(), and runs for a tenth of a second.
+  std::unique_ptr<Asking> begin(GatedMember& at, std::shared_ptr<const Caller> caller, Request request) {
+    auto asking = start(at, std::move(caller), std::move(request));
     pass(milliseconds(100));
     return asking;
   }

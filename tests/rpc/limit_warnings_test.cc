@@ -100,6 +100,21 @@ TEST_CASE_METHOD(WarnedGates, "only the leader warns about a quota, from 80% of 
   CHECK(warnings(follower()).empty());
 }
 
+TEST_CASE_METHOD(WarnedGates, "the leader warns when the cluster has 40,000 tokens and logins") {
+  const auto log_in_until = [this](std::size_t total) {
+    for (std::size_t count = leader().node.machine().auth().tokens().size(); count < total; ++count) {
+      const state::AddToken login{std::to_string(count), "ana", minutes(5), test::FakeSecrets::hash_of("pw")};
+      leader().node.propose(login, {}, seconds(10), [](const state::Reply&) {});
+    }
+    pass(seconds(1));
+    REQUIRE(leader().node.machine().auth().tokens().size() == total);
+  };
+  log_in_until(39'999);
+  CHECK(warnings(leader()).empty());
+  log_in_until(40'000);
+  CHECK(warnings(leader()) == "many_tokens");
+}
+
 TEST_CASE_METHOD(WarnedGates, "the leader warns when the cluster has 80% of the possible roles") {
   for (std::size_t count = leader().node.machine().auth().roles().size(); count < 799; ++count)
     change({{kAddRole, "r" + std::to_string(count)}});

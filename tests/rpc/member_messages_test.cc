@@ -145,6 +145,8 @@ std::vector<Answer> answers() {
       Usage{{3, 900, {{"app/", true, 2, 600}}}, {1, 2}, {3, 4}, {5, 6}, {7, 8}},
       RunList{{{"l", "monday", "me", milliseconds(1), milliseconds(2)}}, "next"},
       QuotaList{{{"shop", {{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 4096, true, 100}}, "next"},
+      RuleList{{{{"a", "b"}, {config::Rule::Type::kInt, "1", "64", {"x"}, true}}}, "next"},
+      HistoryComparison{true, true},
       client_report()};
 }
 

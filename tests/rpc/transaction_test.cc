@@ -186,7 +186,7 @@ TEST_CASE("a transaction that is refused has changed nothing") {
 
   TransactionWriter writer;
   std::vector<Step> steps;
-  for (std::size_t i = 0; i <= limits::kMaxTransactionOperations; ++i) steps.push_back(writer.get("a"));
+  for (std::size_t i = 0; i <= limits::kMostTransactionOperations; ++i) steps.push_back(writer.get("a"));
   const Errc code = store.refusal(std::move(writer), {{}, std::move(steps), {}});
   CHECK(code == Errc::kLimitExceeded);
 }

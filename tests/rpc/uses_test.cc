@@ -49,6 +49,9 @@ browse_keys: login;
 search_keys: login;
 watch_keys: read keys w/..w0;
 hash_keys: administer cluster;
+set_rule: administer keys a..b;
+remove_rule: administer keys a..b;
+list_rules: login;
 grant_lease: login;
 revoke_lease: write leases 11;
 keep_alive: write renewal 1; write renewal 2;
@@ -97,6 +100,7 @@ resize_cluster: administer cluster;
 transfer_leadership: administer cluster;
 await_endpoints:
 show_status: read cluster;
+compare_history:
 show_clients: login;
 set_quota: administer cluster;
 remove_quota: administer cluster;
@@ -129,10 +133,10 @@ TEST_CASE("a method that any user may call has a filter, unless its response nam
     if (needs_only_login && Methods::kFilters.at(request.index()) == Filter::kNone)
       unfiltered += std::string(Methods::kNames.at(request.index())) + " ";
   }
-  // A watch of claims filters each of its batches. The handlers of show_clients and list_quotas select the
-  // rows themselves, which client_report_test.cc and quota_test.cc check.
+  // A watch of claims filters each of its batches. The handlers of list_rules, show_clients and list_quotas
+  // select the rows themselves, which rules_test.cc, client_report_test.cc and quota_test.cc check.
   CHECK(unfiltered ==
-        "find_revision grant_lease watch_claims create_session show_clients list_quotas log_out ");
+        "find_revision list_rules grant_lease watch_claims create_session show_clients list_quotas log_out ");
 }
 
 TEST_CASE("a query of keys needs permission for its whole range, and a list of the catalog needs a login") {

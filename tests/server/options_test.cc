@@ -132,6 +132,7 @@ TEST_CASE("every option can come from each of the three places") {
     CHECK(options.max_connections == 77);
     CHECK(options.requests.bytes == 2 * limits::kMiB);
     CHECK(options.requests.operations == 500);
+    CHECK(options.requests.etcd_operations == 500);
     CHECK(options.requests.watch_progress == milliseconds(5000));
     CHECK(options.requests.leader_patience == milliseconds(6000));
     CHECK(options.handshake_timeout == milliseconds(3000));

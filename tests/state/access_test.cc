@@ -140,25 +140,28 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
   const std::vector<Operation> of_users = {
       GrantLease{milliseconds(1000)}, RevokeLease{LeaseId(999)}, EndToken{"none"}, kCreateSession, EditKeys{},
       RevokeLeases{{LeaseId(999)}}};
-  const std::vector<Operation> of_administrators = {EndLeases{},
-                                                    TimeOutWaiters{},
-                                                    ExpireChecks{},
-                                                    ChangeCatalog{catalog::ReportProbes{}},
-                                                    AnnounceMember{MemberId(1), "n1", "h:1"},
-                                                    RaiseFeatureLevel{level::kUsers},
-                                                    CompareStates{},
-                                                    CorrectWallTime{},
-                                                    RecordCluster{},
-                                                    BeginEpoch{1},
-                                                    CompactHistory{Revision(1)},
-                                                    BeginRestored{1},
-                                                    Change{kAddRole, "c"},
-                                                    lock::Unlock{"a/l", {}},
-                                                    ForgetRuns{"a/"},
-                                                    RevokeLeases{{LeaseId(999)}, true},
-                                                    SetQuota{"a", {{right("write", "keys:a/")}, 1000}},
-                                                    RemoveQuota{"a"},
-                                                    AddToken{"t", "ana", milliseconds(1000)}};
+  const std::vector<Operation> of_administrators = {
+      EndLeases{},
+      TimeOutWaiters{},
+      ExpireChecks{},
+      ChangeCatalog{catalog::ReportProbes{}},
+      AnnounceMember{MemberId(1), "n1", "h:1"},
+      RaiseFeatureLevel{level::kUsers},
+      CompareStates{},
+      CorrectWallTime{},
+      RecordCluster{},
+      BeginEpoch{1},
+      CompactHistory{Revision(1)},
+      BeginRestored{1},
+      Change{kAddRole, "c"},
+      lock::Unlock{"a/l", {}},
+      ForgetRuns{"a/"},
+      RevokeLeases{{LeaseId(999)}, true},
+      SetQuota{"a", {{right("write", "keys:a/")}, 1000}},
+      RemoveQuota{"a"},
+      SetRule{config::KeyRange::prefix("a/"), {.no_delete = true}},
+      RemoveRule{config::KeyRange::prefix("a/")},
+      AddToken{"t", "ana", milliseconds(1000)}};
   std::set<std::size_t> kinds;
   const auto check = [&](const std::vector<Operation>& operations, bool ana_may, bool bob_may) {
     for (const Operation& operation : operations) {

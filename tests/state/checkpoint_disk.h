@@ -112,6 +112,9 @@ inline void check_equal(const Machine& a, const Machine& b) {
   REQUIRE(a.tables().quotas.all() == b.tables().quotas.all());
   for (const auto& [name, quota] : a.tables().quotas.all())
     CHECK(used_bytes(a.tables(), quota) == used_bytes(b.tables(), quota));
+  CHECK(a.tables().rules.all() == b.tables().rules.all());
+  for (const auto& [scope, rule] : a.tables().rules.all())
+    CHECK(a.tables().rules.protects(scope.begin) == b.tables().rules.protects(scope.begin));
   CHECK(a.tables().lock_delays.rows().all() == b.tables().lock_delays.rows().all());
   CHECK(a.tables().timeline.rows().events.all() == b.tables().timeline.rows().events.all());
   CHECK(a.tables().timeline.rows().gaps.all() == b.tables().timeline.rows().gaps.all());

@@ -110,6 +110,8 @@ std::vector<Operation> one_of_each() {
           RecordCluster{"n1", {{MemberId(1), {"n1", true}}}, "alice", 1 << 20},
           SetQuota{"shop", {{{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 1 << 20, true}},
           RemoveQuota{"shop"},
+          SetRule{{"a", "b"}, {config::Rule::Type::kInt, "1", "64", {}, true}},
+          RemoveRule{{"a", "b"}},
           RevokeLeases{{LeaseId(4), LeaseId(9)}, true},
           ForgetRuns{"shop/", milliseconds(77)}};
 }
@@ -203,7 +205,7 @@ TEST_CASE("the operations of Consul's API keep their fields, and need the catalo
   CHECK((edit.index == Revision(8) && edit.session == LeaseId(4)));
 }
 
-TEST_CASE("the operations for quotas and cleanup keep their fields, and need feature level 12") {
+TEST_CASE("the operations for quotas, rules and cleanup keep their fields, and need feature level 12") {
   const auto round_trip = []<typename Given>(const Given& operation) {
     const Blob bytes = encode(Command{{}, {}, operation}).value();
     CHECK(decode(bytes, level::kCleanup - 1).error().code == Errc::kNotEnabled);
@@ -213,6 +215,14 @@ TEST_CASE("the operations for quotas and cleanup keep their fields, and need fea
   const SetQuota set = round_trip(SetQuota{"shop", quota});
   CHECK((set.name == "shop" && set.quota == quota));
   CHECK(round_trip(RemoveQuota{"shop"}).name == "shop");
+  const config::KeyRange scope = config::KeyRange::one("a");
+  const config::Rule rule{config::Rule::Type::kInt, "1", "64", {"x"}, true};
+  const SetRule set_rule = round_trip(SetRule{scope, rule});
+  CHECK((set_rule.scope == scope && set_rule.rule == rule));
+  CHECK(round_trip(RemoveRule{scope}).scope == scope);
+  CHECK(round_trip(EditKeys{{{KeyEdit::Verb::kUnlock, "a", {}, 0, {}, LeaseId(4), true}}})
+            .edits[0]
+            .keeps_value);
   const RevokeLeases revoke = round_trip(RevokeLeases{{LeaseId(4), LeaseId(9)}, true});
   CHECK((revoke.leases == std::vector{LeaseId(4), LeaseId(9)} && revoke.force));
   const ForgetRuns forget = round_trip(ForgetRuns{"shop/", milliseconds(77)});

@@ -216,7 +216,16 @@ class RandomCommands {
     }
     return set;
   }
+  Operation any_rule_change() {
+    const std::string key = any_text("key-");
+    const config::KeyRange scope =
+        random_.chance(50) ? config::KeyRange::one(key) : config::KeyRange::prefix(key);
+    if (random_.chance(30)) return RemoveRule{scope};
+    if (random_.chance(50)) return SetRule{scope, {config::Rule::Type::kEnum, "", "", {"a", any_text("b")}}};
+    return SetRule{scope, {config::Rule::Type::kInt, "-1", "64", {}, random_.chance(50)}};
+  }
   Operation any_cleanup() {
+    if (random_.chance(25)) return any_rule_change();
     if (random_.chance(35)) return any_quota();
     if (random_.chance(25)) return RemoveQuota{any_text("quota-")};
     if (random_.chance(40)) return ForgetRuns{any_text("lock-"), milliseconds(any_number(2000) >> 1)};

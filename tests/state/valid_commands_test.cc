@@ -83,6 +83,10 @@ struct Distort {
     if (random.chance(10)) set.quota.scopes.front().kind = static_cast<Right::Kind>(random.below(256));
     if (random.chance(10)) set.quota.scopes.resize(random.below(2 * kMaxQuotaScopes));
   }
+  void operator()(SetRule& set) {
+    if (random.chance(10)) set.rule.type = static_cast<config::Rule::Type>(random.below(256));
+    if (random.chance(10)) set.rule.allowed.resize(random.below(2 * config::Rule::kMaxAllowedValues));
+  }
   void operator()(RevokeLeases& revoke) {
     if (random.chance(20)) revoke.leases.resize(random.below(2 * RevokeLeases::kMaxLeases));
   }

@@ -40,8 +40,8 @@ EDGES = {
     # Backups and certificates are read and made where they lie, without a member.
     "cli": {"holdfast", "base/digest.h", "base/instance_address.h",
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/sizes.h",
-            "base/text.h", "base/json_string.h", "base/sync_directory.h", "storage/backup/backup_directory.h",
-            "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
+            "base/text.h", "base/json_string.h", "base/letter_case.h", "base/sync_directory.h", "config/rule.h", "config/rule_table.h",
+            "storage/backup/backup_directory.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
     "examples": {"holdfast"},
 }
 # What a folder may name of its own module, if not all of it.
@@ -63,8 +63,9 @@ THIRD_PARTY = {
     "argon2.h": {"server"},
     "spdlog/": {"server"},
     "toml++/": {"server", "cli"},
+    "yaml.h": {"cli"},
     "CLI/": {"server", "cli", "examples", "bench"},
-    "nlohmann/": {"rpc/http", "rpc/consul", "cli", "examples", "bench"},
+    "nlohmann/": {"config", "rpc/http", "rpc/consul", "cli", "examples", "bench"},
     "nghttp2/": {"net/http2", "bench"},
     "google/": {"rpc/etcd", "rpc/http"},
     "simdjson.h": {"rpc/http"},

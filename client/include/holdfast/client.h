@@ -14,6 +14,7 @@
 #include "holdfast/recipes.h"
 #include "holdfast/registration.h"
 #include "holdfast/result.h"
+#include "holdfast/rules.h"
 #include "holdfast/settings.h"
 #include "holdfast/sharing.h"
 #include "holdfast/transaction.h"
@@ -202,6 +203,13 @@ class Client {
   Result<void> set_quota(Quota quota);
   Result<void> remove_quota(std::string name);  ///< Errors: kKeyNotFound, kNotEnabled.
   Result<std::vector<Quota>> quotas();          ///< Errors: kNotEnabled (a member older than 0.6.0).
+  /// Creates or replaces the rule of a range of keys. Existing values are not checked.
+  /// Errors: kInvalidArgument, kLimitExceeded; kNotEnabled below feature level 12.
+  Result<void> set_rule(Rule rule);
+  /// Removes the rule that has exactly this range. Errors: kKeyNotFound, kNotEnabled.
+  Result<void> remove_rule(std::string begin, std::string end);
+  /// The rules that apply to a key with this prefix. Errors: kNotEnabled (a member older than 0.6.0).
+  Result<std::vector<Rule>> rules(std::string prefix = {});
   /// The cluster's feature level, as the connected member has applied it. Zero: a member older than 0.4.0.
   Result<std::uint16_t> feature_level();
   /// One page of the timeline, newest first. Errors: kNotEnabled (a member older than 0.5.0).

@@ -217,7 +217,7 @@ TEST_CASE("a range comes whole, whatever its size") {
 
 TEST_CASE("more keys than a page has are all told, each once") {
   KeyStore store;
-  constexpr int kEach = limits::kMaxTransactionOperations;
+  constexpr int kEach = limits::kMaxEtcdTransactionOperations;
   constexpr int kKeys = (limits::kMaxReadPageEntries / kEach + 2) * kEach;
   for (int i = 0; i < kKeys; i += kEach) {
     pb::TxnRequest request;

@@ -167,7 +167,7 @@ TEST_CASE("a transaction has so many operations, with those nested in it") {
     for (std::size_t i = 0; i < count; ++i) *request.add_success() = step(range_request("a"));
     return request;
   };
-  constexpr std::size_t kMost = limits::kMaxTransactionOperations;
+  constexpr std::size_t kMost = limits::kMaxEtcdTransactionOperations;
   CHECK(store.transact(gets(kMost)).responses_size() == kMost);
   CHECK(store.refusal(gets(kMost + 1)) == kTooMany);
   store.transact(txn_request(gets(kMost - 1)));
