@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -195,9 +196,33 @@ auto with_files(const Location& location, const Act& act) {
   return act(location.files != nullptr ? *location.files : system_files);
 }
 
-}  // namespace
+/// Field `index` of the column `extras`, which is empty if all fields are 0. Ref:
+/// docs/internals/formats/image.md
+std::uint64_t extras_field(std::string_view extras, std::size_t index) {
+  std::uint64_t value = 0;
+  if (extras.size() >= (index + 1) * sizeof value)
+    std::memcpy(&value, extras.data() + index * sizeof value, sizeof value);
+  return value;
+}
 
-Result<BackupFacts> read_backup(const fs::path& path) {
+/// If there are large values, `config` is a view that includes them.
+void visit_backup_keys(Connection& file, std::string_view prefix,
+                       const std::function<bool(const BackupKey&)>& visit) {
+  const bool has_extras =
+      number(file, "SELECT count(*) FROM pragma_table_info('config') WHERE name = 'extras'") != 0;
+  Statement rows(file, std::string("SELECT key, value, lease, ") + (has_extras ? "extras" : "x''") +
+                           " FROM config WHERE key >= ? ORDER BY key");
+  rows.bind_text(0, prefix);
+  while (rows.step() && rows.bytes(0).starts_with(prefix)) {
+    const std::string_view extras = rows.bytes(3);
+    if (!visit({rows.bytes(0), rows.bytes(1), LeaseId(rows.number(2)), extras_field(extras, 0),
+                LeaseId(extras_field(extras, 2))}))
+      return;
+  }
+}
+
+/// Calls `read` if the file is a valid backup.
+Result<BackupFacts> verify_and_read(const fs::path& path, const std::function<void(Connection&)>& read) {
   const std::string name = "\"" + path.string() + "\"";
   std::error_code error;
   if (!fs::exists(path, error)) {
@@ -217,6 +242,7 @@ Result<BackupFacts> read_backup(const fs::path& path) {
     if (facts.made == 0 || !facts.applied) {
       return fail(Errc::kInvalidArgument, name + " has no creation time, so it is not a backup" + kMakeOne);
     }
+    read(file);
     return facts;
   } catch (const StorageFailure& failure) {
     const Error why = failure.to_error();
@@ -226,6 +252,17 @@ Result<BackupFacts> read_backup(const fs::path& path) {
                   name + " cannot be read: permission denied; only its owner can read a backup");
     return fail(why);
   }
+}
+
+}  // namespace
+
+Result<BackupFacts> read_backup(const fs::path& path) {
+  return verify_and_read(path, [](Connection&) {});
+}
+
+Result<BackupFacts> read_backup_keys(const fs::path& path, std::string_view prefix,
+                                     const std::function<bool(const BackupKey&)>& visit) {
+  return verify_and_read(path, [&](Connection& file) { visit_backup_keys(file, prefix, visit); });
 }
 
 std::string seal_backup(const Location& checkpoint) {

@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/blob.h"
 #include "base/ids.h"
@@ -34,6 +36,20 @@ struct BackupFacts {
 /// Errors: kInvalidArgument (there is no such file, or it is not a backup), kCorrupt (damaged or cut short),
 /// kNotEnabled (a newer version made it), kStorage; each for one line that names the file.
 Result<BackupFacts> read_backup(const std::filesystem::path& path);
+
+/// A key in a backup. The views are valid during the visit.
+struct BackupKey {
+  std::string_view key;
+  std::string_view value;
+  LeaseId lease;
+  std::uint64_t flags = 0;  ///< of Consul's API
+  LeaseId session;          ///< the lease of the Consul session that holds the key
+};
+
+/// Verifies the file as read_backup() does. Then visits the keys with `prefix` in order, one row in memory at
+/// a time, until `visit` returns false.
+Result<BackupFacts> read_backup_keys(const std::filesystem::path& path, std::string_view prefix,
+                                     const std::function<bool(const BackupKey&)>& visit);
 
 /// Copies the checkpoint in a backup to `to`, whose directory it is about to become part of: whoever opens it
 /// as a checkpoint owns it from then on. Durable when it returns, with its name. Errors: kCorrupt, if the
