@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -80,7 +81,30 @@ std::size_t first_wrong_line(std::string_view bytes) {
   return line;
 }
 
+constexpr std::size_t kUnicodeEscapeLength = 6;
+
+/// Parses "\uXXXX" at the start of `text`.
+std::optional<std::uint32_t> utf16_unit(std::string_view text) {
+  if (text.size() < kUnicodeEscapeLength || !text.starts_with("\\u")) return std::nullopt;
+  std::uint32_t unit = 0;
+  const char* const end = text.data() + kUnicodeEscapeLength;
+  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? std::optional(unit) : std::nullopt;
+}
+
 }  // namespace
+
+std::size_t append_unicode_escape(std::string& text, std::string_view input) {
+  const std::optional<std::uint32_t> code = utf16_unit(input);
+  if (!code) return 0;
+  if (*code < 0xD800 || *code >= 0xE000) {
+    append_utf8(text, *code);
+    return kUnicodeEscapeLength;
+  }
+  const std::uint32_t low = utf16_unit(input.substr(kUnicodeEscapeLength)).value_or(0);
+  if (*code >= 0xDC00 || low < 0xDC00 || low >= 0xE000) return 0;
+  append_utf8(text, 0x10000 + ((*code - 0xD800) << 10U) + (low - 0xDC00));
+  return 2 * kUnicodeEscapeLength;
+}
 
 std::string too_large(const InputLimit& limit) {
   return "is larger than " + size_text(limit.bytes) + ", " + limit.explanation;

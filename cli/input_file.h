@@ -40,6 +40,10 @@ client::Result<std::string> read_text(const std::string& path, const InputLimit&
 /// Appends the UTF-8 encoding of a Unicode code point.
 void append_utf8(std::string& text, std::uint32_t code);
 
+/// Appends the character of the escape \uXXXX, or of a surrogate pair of such escapes, at the start of
+/// `input`. Returns: the length of the escape, or 0 if the escape is invalid.
+std::size_t append_unicode_escape(std::string& text, std::string_view input);
+
 /// An error about a line of a text: "line 3: <what>".
 client::Error error_at(std::size_t line, const std::string& what);
 

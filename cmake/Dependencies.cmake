@@ -5,6 +5,7 @@ find_package(nlohmann_json CONFIG REQUIRED)
 find_package(CLI11 CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
 find_package(SQLite3 REQUIRED)
+find_package(PkgConfig REQUIRED)
 # Installed programs must find the libraries of another prefix too.
 if(CMAKE_PREFIX_PATH OR DEFINED ENV{CMAKE_PREFIX_PATH})
   option(CMAKE_INSTALL_RPATH_USE_LINK_PATH "Installed programs load their libraries from where the build found them" ON)
@@ -14,22 +15,14 @@ if(DEFINED HOLDFAST_SEARCHED_PREFIXES AND NOT HOLDFAST_SEARCHED_PREFIXES STREQUA
   message(FATAL_ERROR "CMAKE_PREFIX_PATH has changed since this directory was configured. Run cmake again with --fresh.")
 endif()
 set(HOLDFAST_SEARCHED_PREFIXES "${CMAKE_PREFIX_PATH}" CACHE INTERNAL "")
-if(NOT HOLDFAST_SERVER)
-  set(unused ${HOLDFAST_CONSOLE_WORK_DIR}) # the presets set it, and CMake would warn about it
-  return()
-endif()
-
-find_package(spdlog CONFIG REQUIRED)
-find_package(PkgConfig REQUIRED)
-find_program(HOLDFAST_PROTOC protoc REQUIRED)
 
 # holdfast_pkg_config_library(NAME MODULE): defines the target holdfast_NAME. Of the module's compiler options it takes
 # only the macros, because others, such as RE2's -pthread or -std, would make the precompiled headers unusable.
 function(holdfast_pkg_config_library name module)
   pkg_check_modules(HOLDFAST_${name} ${module})
   if(NOT HOLDFAST_${name}_FOUND)
-    message(FATAL_ERROR "The server needs the library ${module}, which pkg-config did not find. Run scripts/deps, add the "
-                        "library's prefix to CMAKE_PREFIX_PATH, or build without the server with -DHOLDFAST_SERVER=OFF.")
+    message(FATAL_ERROR "The build needs the library ${module}, which pkg-config did not find. Run scripts/deps, or add the "
+                        "library's prefix to CMAKE_PREFIX_PATH.${HOLDFAST_MISSING_LIBRARY_HINT}")
   endif()
   set(macros ${HOLDFAST_${name}_CFLAGS_OTHER})
   list(FILTER macros INCLUDE REGEX ^-D)
@@ -40,6 +33,17 @@ function(holdfast_pkg_config_library name module)
   target_link_libraries(holdfast_${name} INTERFACE ${HOLDFAST_${name}_LINK_LIBRARIES} Threads::Threads)
 endfunction()
 
+holdfast_pkg_config_library(yaml yaml-0.1) # holdfast import
+
+if(NOT HOLDFAST_SERVER)
+  set(unused ${HOLDFAST_CONSOLE_WORK_DIR}) # the presets set it, and CMake would warn about it
+  return()
+endif()
+
+find_package(spdlog CONFIG REQUIRED)
+find_program(HOLDFAST_PROTOC protoc REQUIRED)
+
+set(HOLDFAST_MISSING_LIBRARY_HINT " To build without the server, use -DHOLDFAST_SERVER=OFF.")
 holdfast_pkg_config_library(argon2 libargon2) # password hashes
 holdfast_pkg_config_library(curl libcurl) # health checks
 holdfast_pkg_config_library(ldns ldns) # DNS messages

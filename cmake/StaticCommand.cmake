@@ -35,12 +35,12 @@ function(holdfast_find_archives result)
   set(${result} ${archives} PARENT_SCOPE)
 endfunction()
 
-holdfast_find_archives(archives capnp-rpc libssl sqlite3)
+holdfast_find_archives(archives capnp-rpc libssl sqlite3 yaml-0.1)
 if(NOT archives)
   return()
 endif()
 # An archive of another installation may not fit the headers that the objects were compiled with.
-foreach(shared ${OPENSSL_SSL_LIBRARY} ${SQLite3_LIBRARIES})
+foreach(shared ${OPENSSL_SSL_LIBRARY} ${SQLite3_LIBRARIES} ${HOLDFAST_yaml_LINK_LIBRARIES})
   cmake_path(REPLACE_EXTENSION shared a OUTPUT_VARIABLE archive)
   if(NOT EXISTS ${archive})
     message(STATUS "holdfast-static is not built, because ${archive} is missing")
@@ -59,7 +59,7 @@ target_compile_options(holdfast-static PRIVATE -w $<$<CONFIG:Release>:-O1>
 target_include_directories(holdfast-static SYSTEM PRIVATE $<TARGET_PROPERTY:tomlplusplus::tomlplusplus,INTERFACE_INCLUDE_DIRECTORIES>)
 add_dependencies(holdfast-static holdfast)
 # The modules are linked as files, because their targets would add the shared libraries.
-foreach(module cli client net storage schema tls base)
+foreach(module cli client config net storage schema tls base)
   target_link_libraries(holdfast-static PRIVATE $<TARGET_FILE:holdfast_${module}>)
 endforeach()
 target_link_libraries(holdfast-static PRIVATE ${archives} Threads::Threads ${CMAKE_DL_LIBS})

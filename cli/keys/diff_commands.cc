@@ -80,7 +80,7 @@ struct RollbackArguments {
   std::string key;
   bool prefix = false;
   PointInTime to;
-  bool dry_run = false;
+  WriteOptions write;
   bool include_held = false;
 };
 
@@ -127,7 +127,7 @@ int roll_back(Context& context, const RollbackArguments& arguments) {
   }
   if (auto checked = leave_out_ended_leases(client, difference.changes); !checked)
     return fail(checked.error());
-  return write_or_show(context, client, difference, arguments.dry_run);
+  return write_or_show(context, client, difference, arguments.write);
 }
 
 }  // namespace
@@ -156,7 +156,7 @@ void add_rollback_command(CLI::App& app, Chosen& chosen) {
   command->add_flag(kIncludeHeldOption, arguments->include_held,
                     "Also roll back keys that belong to a lease, or to a Consul session, lock or semaphore. "
                     "This can give a lock two holders");
-  command->add_flag("--dry-run", arguments->dry_run, "Show the changes without applying them");
+  add_write_options(*command, arguments->write);
   choose(command, chosen, arguments, roll_back);
 }
 

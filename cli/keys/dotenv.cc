@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <utility>
-#include <vector>
 
 #include "base/text.h"
 #include "cli/input_file.h"
@@ -33,35 +31,6 @@ std::string quoted_value(const std::string& value) {
   return text + "\"";
 }
 
-tl::unexpected<client::Error> wrong(std::size_t line, const std::string& what) {
-  return invalid("has an error on " + error_at(line, what).message);
-}
-
-/// Collects the variables of a file, and rejects a duplicate with the line of the first definition.
-class Definitions {
- public:
-  client::Result<void> add(std::size_t line, std::string_view name, std::string_view value) {
-    if (auto fits = check_import_entry(keys_, name, value); !fits) return fits;
-    const auto [entry, is_new] = keys_.values.emplace(name, value);
-    if (is_new) {
-      lines_.push_back({&entry->first, line});
-      return {};
-    }
-    const std::size_t first = std::ranges::find(lines_, &entry->first, &Definition::name)->line;
-    return wrong(line, abbreviated(name) + " is already defined on line " + std::to_string(first));
-  }
-  KeySet take() { return std::move(keys_); }
-
- private:
-  struct Definition {
-    const std::string* name;  // in keys_
-    std::size_t line;
-  };
-
-  KeySet keys_;
-  std::vector<Definition> lines_;
-};
-
 class Reader {
  public:
   explicit Reader(std::string_view text) : rest_(text) {}
@@ -74,9 +43,9 @@ class Reader {
       name = name.substr(0, name.find_last_not_of(kBlanks) + 1);
       if (name.starts_with("export ")) name.remove_prefix(name.find_first_not_of(kBlanks, 6));
       if (!is_variable_name(name) || !rest_.starts_with('=')) {
-        return wrong(line,
-                     "\"" + printable_excerpt(name) +
-                         "\" is not followed by =, or is not a valid name (letters, digits, _, . and -)");
+        return line_error(
+            line, "\"" + printable_excerpt(name) +
+                      "\" is not followed by =, or is not a valid name (letters, digits, _, . and -)");
       }
       take(1);
       const auto value = read_value();
@@ -114,7 +83,7 @@ class Reader {
     const std::size_t line = line_;
     const std::string_view typographic = typographic_quote(rest_);
     if (!typographic.empty())
-      return wrong(line, "replace the typographic quote " + std::string(typographic) + " with \" or '");
+      return line_error(line, "replace the typographic quote " + std::string(typographic) + " with \" or '");
     if (!rest_.starts_with('\'') && !rest_.starts_with('"')) {
       std::string_view value = take_until("\n");
       value = value.substr(0, std::min(value.find(" #"), value.find("\t#")));
@@ -126,7 +95,7 @@ class Reader {
     }
     take_blanks();
     if (!rest_.empty() && rest_.front() != '\n' && rest_.front() != '#') {
-      return wrong(line_, "unexpected text after the closing quote");
+      return line_error(line_, "unexpected text after the closing quote");
     }
     return value;
   }
@@ -135,8 +104,8 @@ class Reader {
     const char quote = take(1).front();
     while (true) {
       value += take_until(quote == '"' ? "\"\\" : "'");
-      if (rest_.empty()) return wrong(line, std::string("the closing ") + quote + " is missing");
-      if (value.size() > kValueLimit.bytes) return wrong(line, "the value " + too_large(kValueLimit));
+      if (rest_.empty()) return line_error(line, std::string("the closing ") + quote + " is missing");
+      if (value.size() > kValueLimit.bytes) return line_error(line, "the value " + too_large(kValueLimit));
       if (take(1).front() == quote) return {};
       value += escaped();
     }
@@ -222,7 +191,7 @@ client::Result<KeySet> parse_env_file(std::string_view text) {
     if (line.empty() || line.starts_with('#')) continue;
     const std::string_view name = line.substr(0, line.find('='));
     if (name.size() == line.size() || !is_variable_name(name)) {
-      return wrong(number, "expected NAME=VALUE, where NAME consists of letters, digits, _, . and -");
+      return line_error(number, "expected NAME=VALUE, where NAME consists of letters, digits, _, . and -");
     }
     if (auto added = definitions.add(number, name, line.substr(name.size() + 1)); !added)
       return tl::unexpected(added.error());

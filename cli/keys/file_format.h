@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/limits.h"
 #include "cli/input_file.h"
@@ -15,7 +17,7 @@
 /// In which form export writes keys, and import reads them.
 namespace holdfast::cli {
 
-enum class FileFormat { kJson, kDotenv, kEnvFile, kDirectory };
+enum class FileFormat { kJson, kDotenv, kEnvFile, kDirectory, kYaml, kToml, kProperties };
 
 constexpr InputLimit kValueLimit{limits::kMostRequestBytes, "the most that a cluster can accept"};
 /// Of a file, or of all names and files in a directory.
@@ -24,7 +26,11 @@ constexpr InputLimit kImportLimit{256 * limits::kMiB,
 constexpr std::size_t kMaxImportKeys = 2'000'000;
 
 /// --format
-void add_format(CLI::App& command, FileFormat& target);
+void add_export_format(CLI::App& command, FileFormat& target);
+void add_import_format(CLI::App& command, std::optional<FileFormat>& target);
+
+/// The format that a file's name stands for, in any letter case. JSON for an unknown name.
+FileFormat format_by_name(std::string_view path);
 
 /// Keys and values outside of a cluster: what export writes and import reads.
 struct KeySet {
@@ -36,10 +42,34 @@ struct KeySet {
   std::uint64_t cluster_id = 0;
   /// The flags of Consul's API, for those keys of `values` that specify any. Only JSON files contain flags.
   std::map<std::string, std::uint64_t> flags = {};
+  /// Content that may be unintended. Each is a phrase that follows the name of the file.
+  std::vector<std::string> warnings = {};
 };
 
 /// Checks the limits of an import before an entry is added to `keys`.
 /// Errors: kInvalidArgument, a phrase that follows the name of the file.
 client::Result<void> check_import_entry(const KeySet& keys, std::string_view key, std::string_view value);
+
+/// kInvalidArgument: "has an error on line 3: <what>", which follows the name of the file.
+tl::unexpected<client::Error> line_error(std::size_t line, const std::string& what);
+/// The same, for a name that is defined on two lines.
+tl::unexpected<client::Error> duplicate_error(std::string_view name, std::size_t line,
+                                              std::size_t other_line);
+
+/// Collects the keys of a file, and rejects a duplicate with the lines of both definitions.
+class Definitions {
+ public:
+  client::Result<void> add(std::size_t line, std::string_view name, std::string_view value);
+  KeySet take() { return std::move(keys_); }
+
+ private:
+  struct Definition {
+    const std::string* name;  // in keys_
+    std::size_t line;
+  };
+
+  KeySet keys_;
+  std::vector<Definition> lines_;
+};
 
 }  // namespace holdfast::cli

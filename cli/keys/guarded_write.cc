@@ -12,6 +12,8 @@
 
 #include "base/limits.h"
 #include "cli/command.h"
+#include "cli/keys/commands.h"
+#include "cli/keys/rule_check.h"
 #include "cli/progress.h"
 #include "cli/quoted_text.h"
 
@@ -21,11 +23,12 @@ namespace {
 
 using Changes = std::span<const KeyChange>;
 
-/// As many steps as members take unless their options say otherwise.
+/// The size of the parts of a split change. Every released version accepts it by default.
 constexpr std::size_t kUsualSteps = 128;
 
-/// If a key has changed, the second list of steps tells which. Acquiring a key and attaching it to a lease
-/// both change its revision, so the comparisons also protect a key that became held after it was read.
+/// Acquiring a key and attaching it to a lease both change its revision, so the comparisons also protect a
+/// key that became held after it was read. There is no else branch: with a read for each key, 10,000 changes
+/// could exceed the size of a message.
 client::Transaction guarded(Changes changes) {
   client::Transaction transaction;
   for (const KeyChange& change : changes) {
@@ -38,24 +41,32 @@ client::Transaction guarded(Changes changes) {
     } else {
       transaction.then.emplace_back(client::DeleteStep{change.key});
     }
-    client::GetStep get{change.key};
-    get.options.keys_only = true;
-    transaction.otherwise.emplace_back(std::move(get));
   }
   return transaction;
 }
 
-client::Error changed_meanwhile(Changes changes, const client::TransactionResult& result) {
-  const std::size_t count = std::min(changes.size(), result.steps.size());
-  for (std::size_t index = 0; index < count; ++index) {
-    const auto& entries = result.steps[index].found.entries;
-    const std::uint64_t revision = entries.empty() ? 0 : entries.front().mod_revision;
-    if (revision == changes[index].revision) continue;
-    return {client::Errc::kRevisionMismatch,
-            printable_excerpt(changes[index].key) + " was changed while this command ran; run it again",
-            revision};
+/// Returns: null if the keys cannot be read, or if all have the expected revision again.
+const KeyChange* find_outdated(client::Client& client, Changes changes) {
+  if (changes.size() == 1) return &changes.front();
+  const std::string& first = changes.front().key;
+  client::GetOptions options;
+  options.prefix = true;
+  options.keys_only = true;
+  const auto found = get_all(
+      client, std::string(first.begin(), std::ranges::mismatch(first, changes.back().key).in1), options);
+  if (!found) return nullptr;
+  for (const KeyChange& change : changes) {
+    const auto entry = std::ranges::lower_bound(found->entries, change.key, {}, &client::KeyValue::key);
+    const bool exists = entry != found->entries.end() && entry->key == change.key;
+    if ((exists ? entry->mod_revision : 0) != change.revision) return &change;
   }
-  return {client::Errc::kRevisionMismatch, "a key was changed while this command ran; run it again"};
+  return nullptr;
+}
+
+client::Error changed_meanwhile(client::Client& client, Changes changes) {
+  const KeyChange* const change = find_outdated(client, changes);
+  return {client::Errc::kRevisionMismatch, (change == nullptr ? "a key" : printable_excerpt(change->key)) +
+                                               " was changed while this command ran; run it again"};
 }
 
 /// Asks whether the cluster takes such a key and value: with a comparison of the same size, which writes
@@ -110,7 +121,7 @@ Written write_in_parts(client::Client& client, Changes changes) {
       continue;
     }
     if (!result) written.error = result.error();
-    if (result && !result->succeeded) written.error = changed_meanwhile(part, *result);
+    if (result && !result->succeeded) written.error = changed_meanwhile(client, part);
     if (written.error) return written;
     written.keys += part.size();
     written.revision = result->revision;
@@ -119,17 +130,71 @@ Written write_in_parts(client::Client& client, Changes changes) {
   return written;
 }
 
-Written write(const Context& context, client::Client& client, Changes changes) {
-  if (changes.empty()) return {};
-  if (changes.size() <= limits::kMostTransactionOperations) {
-    const auto result = client.transact(guarded(changes));
-    if (result && result->succeeded) return {result->revision, changes.size()};
-    if (result) return {0, 0, changed_meanwhile(changes, *result)};
-    if (result.error().code != client::Errc::kLimitExceeded || changes.size() == 1)
-      return {0, 0, result.error()};
+/// Errors: kLimitExceeded if no member accepts so many changes in one transaction.
+client::Result<client::TransactionResult> transact_all(client::Client& client, Changes changes,
+                                                       client::Transaction (*build)(Changes)) {
+  if (changes.size() <= limits::kMostTransactionOperations) return client.transact(build(changes));
+  return tl::unexpected(client::Error{
+      client::Errc::kLimitExceeded,
+      "a transaction can change at most " + std::to_string(limits::kMostTransactionOperations) + " keys"});
+}
+
+/// A transaction that writes nothing, but counts against a member's limits exactly as guarded() does. A
+/// delete counts both ends of its range.
+client::Transaction size_probe(Changes changes) {
+  client::Transaction transaction;
+  for (const KeyChange& change : changes) {
+    const std::size_t bytes =
+        change.key.size() + (change.after ? change.after->value.size() : change.key.size() + 1);
+    transaction.compares.push_back(client::has_value(change.key, std::string(bytes, ' ')));
   }
-  complain("one transaction cannot hold " + std::to_string(changes.size()) +
-           " keys: writing them in several transactions, each of which is atomic");
+  return transaction;
+}
+
+bool needs_split(const client::Error& error, Changes changes) {
+  return error.code == client::Errc::kLimitExceeded && changes.size() > 1;
+}
+
+std::string does_not_fit(Changes changes) {
+  return "one transaction cannot hold " + std::to_string(changes.size()) + " keys";
+}
+
+client::Error atomic_error(Changes changes, const client::Error& limit) {
+  return {limit.code, does_not_fit(changes) +
+                          ", and --atomic forbids several, so no keys were changed: " + limit.message};
+}
+
+/// Returns the error that write() would return, as far as it can be known without writing.
+client::Result<void> rehearse(client::Client& client, const std::vector<KeyChange>& changes, bool atomic) {
+  if (changes.empty()) return {};
+  if (auto allowed = check_rules(client, changes); !allowed) return allowed;
+  const auto result = transact_all(client, changes, size_probe);
+  if (result) return {};
+  if (!needs_split(result.error(), changes)) return tl::unexpected(result.error());
+  if (atomic) return tl::unexpected(atomic_error(changes, result.error()));
+  complain(does_not_fit(changes) +
+           ": they would be written in several transactions, so the change would not be atomic");
+  return {};
+}
+
+Written write(const Context& context, client::Client& client, const std::vector<KeyChange>& changes,
+              bool atomic) {
+  if (changes.empty()) return {};
+  const auto result = transact_all(client, changes, guarded);
+  if (result && result->succeeded) return {result->revision, changes.size()};
+  if (result) return {0, 0, changed_meanwhile(client, changes)};
+  const client::Error& error = result.error();
+  if (error.code == client::Errc::kInvalidArgument) {
+    // The member reports only the first violation of a rule.
+    const auto allowed = check_rules(client, changes);
+    if (!allowed && allowed.error().code == error.code) return {0, 0, allowed.error()};
+  }
+  if (!needs_split(error, changes)) return {0, 0, error};
+  if (atomic) return {0, 0, atomic_error(changes, error)};
+  if (auto allowed = check_rules(client, changes); !allowed) return {0, 0, allowed.error()};
+  complain(
+      does_not_fit(changes) +
+      ": writing them in several transactions, so the change is not atomic; --atomic rejects such a change");
   client::Client writer = context.connect_for_many();
   return write_in_parts(writer, changes);
 }
@@ -154,13 +219,22 @@ void show(Context& context, const Difference& difference, std::uint64_t revision
 
 }  // namespace
 
-int write_or_show(Context& context, client::Client& client, const Difference& difference, bool dry_run) {
+void add_write_options(CLI::App& command, WriteOptions& target) {
+  command.add_flag(
+      "--atomic", target.atomic,
+      "Fail without writing if the changes do not fit in one transaction (default: use several)");
+  command.add_flag("--dry-run", target.dry_run, "Show and validate the changes without applying them");
+}
+
+int write_or_show(Context& context, client::Client& client, const Difference& difference,
+                  const WriteOptions& options) {
   if (auto checked = check(client, difference.changes); !checked) return fail(checked.error());
-  if (dry_run) {
+  if (options.dry_run) {
     show(context, difference, 0, "dry run: nothing was changed\n");
-    return kDone;
+    const auto possible = rehearse(client, difference.changes, options.atomic);
+    return possible ? kDone : fail(possible.error());
   }
-  const Written written = write(context, client, difference.changes);
+  const Written written = write(context, client, difference.changes, options.atomic);
   if (!written.error) {
     show(context, difference, written.revision, "revision " + std::to_string(written.revision) + "\n");
     return kDone;

@@ -6,11 +6,19 @@
 
 namespace holdfast::cli {
 
-/// Makes the changes of a difference and prints it, or only prints it. Returns: the exit status.
+struct WriteOptions {
+  bool dry_run = false;
+  bool atomic = false;  ///< a change that needs several transactions is rejected
+};
+
+/// --atomic and --dry-run
+void add_write_options(CLI::App& command, WriteOptions& target);
+
+/// Writes the changes of a difference and prints them, or only prints them. Returns: the exit status.
 ///
-/// Each key must still have the revision that its change was worked out with. All is checked before anything
-/// is written, and written in one transaction. Where one cannot hold it, it says so on stderr, and takes
-/// several, over changes of leader; what of them was written it says in the end.
-int write_or_show(Context& context, client::Client& client, const Difference& difference, bool dry_run);
+/// Each key must still have the revision that its change is based on. All changes are validated before any is
+/// written. They are written in one transaction, unless the member rejects that transaction as too large.
+int write_or_show(Context& context, client::Client& client, const Difference& difference,
+                  const WriteOptions& options);
 
 }  // namespace holdfast::cli

@@ -12,11 +12,10 @@
 
 #include "cli/input_file.h"
 #include "cli/keys/commands.h"
-#include "cli/keys/dotenv.h"
 #include "cli/keys/file_format.h"
 #include "cli/keys/guarded_write.h"
+#include "cli/keys/import_file.h"
 #include "cli/keys/import_plan.h"
-#include "cli/keys/json_file.h"
 #include "cli/keys/key_directory.h"
 #include "cli/moment.h"
 #include "cli/quoted_text.h"
@@ -30,18 +29,20 @@ namespace {
 struct ImportArguments {
   std::string path;
   std::optional<std::string> prefix;
-  FileFormat format = FileFormat::kJson;
+  std::optional<FileFormat> format;
   ImportRules rules;
   PointInTime base;
-  bool dry_run = false;
+  WriteOptions write;
 
   std::string name() const { return path == kStandardInput ? "standard input" : printable(path); }
 };
 
-client::Result<KeySet> parse(const std::string& text, FileFormat format) {
-  if (format == FileFormat::kDotenv) return parse_dotenv(text);
-  if (format == FileFormat::kEnvFile) return parse_env_file(text);
-  return parse_json_file(text);
+client::Result<ImportFile> read_import_file(const ImportArguments& arguments) {
+  if (arguments.format == FileFormat::kDirectory)
+    return read_directory(arguments.path).map([](KeySet keys) { return ImportFile{std::move(keys)}; });
+  const auto text = read_bytes(arguments.path, kImportLimit).and_then(decode_text);
+  if (!text) return tl::unexpected(text.error());
+  return parse_import_file(*text, arguments.path, arguments.format);
 }
 
 bool ends_in_a_word(std::string_view text) {
@@ -101,31 +102,28 @@ void warn_about_prefix(const std::string& prefix, const std::string& recorded,
 /// Errors: kInvalidArgument, with the file's name.
 client::Result<KeySet> read_keys(const ImportArguments& arguments, std::string& recorded_prefix) {
   const std::string name = arguments.name();
-  auto keys = [&]() -> client::Result<KeySet> {
-    if (arguments.format == FileFormat::kDirectory) return read_directory(arguments.path);
-    const auto text = read_bytes(arguments.path, kImportLimit).and_then(decode_text);
-    if (!text) return tl::unexpected(text.error());
-    return parse(*text, arguments.format);
-  }();
-  if (!keys) return invalid(name + " " + keys.error().message);
-  if (keys->values.empty()) return invalid(name + " contains no keys");
+  auto file = read_import_file(arguments);
+  if (!file) return invalid(name + " " + file.error().message);
+  KeySet& keys = file->keys;
+  for (const std::string& warning : keys.warnings) complain("warning: " + name + " " + warning);
+  if (keys.values.empty()) return invalid(name + " contains no keys");
   if (arguments.prefix && arguments.format == FileFormat::kDirectory) {
-    if (auto checked = check_prefix(*arguments.prefix, *keys); !checked)
+    if (auto checked = check_prefix(*arguments.prefix, keys); !checked)
       return tl::unexpected(checked.error());
   }
-  recorded_prefix = keys->prefix.value_or("");
-  if (arguments.prefix) keys->prefix = arguments.prefix;
-  if (auto checked = check_prefixed_size(*keys); !checked)
+  recorded_prefix = keys.prefix.value_or("");
+  if (arguments.prefix) keys.prefix = arguments.prefix;
+  if (auto checked = check_prefixed_size(keys); !checked)
     return invalid(name + " " + checked.error().message);
-  if (!keys->prefix && (arguments.format != FileFormat::kJson || arguments.rules.remove)) {
+  if (!keys.prefix && (!file->is_export || arguments.rules.remove)) {
     return invalid("--prefix is required: " + name + " does not record the prefix of its keys");
   }
-  if (arguments.rules.merge && keys->revision == 0 && !arguments.base) {
+  if (arguments.rules.merge && keys.revision == 0 && !arguments.base) {
     return invalid(
         "--base is required: " + name +
         " does not record the revision of its export; pass the revision that holdfast export printed");
   }
-  return keys;
+  return std::move(keys);
 }
 
 /// What all its keys begin with.
@@ -250,7 +248,7 @@ int import_keys(Context& context, const ImportArguments& arguments) {
                               0,
                               changes_between(present.entries, std::exchange(plan.result, {})),
                               std::exchange(plan.skipped, {})};
-  const int status = write_or_show(context, client, difference, arguments.dry_run);
+  const int status = write_or_show(context, client, difference, arguments.write);
   if (status != kDone) return status;
   tell_of_plan(plan, arguments, *states);
   if (arguments.prefix) warn_about_prefix(*arguments.prefix, recorded_prefix, difference.changes);
@@ -261,8 +259,8 @@ int import_keys(Context& context, const ImportArguments& arguments) {
 
 void add_import_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<ImportArguments>();
-  CLI::App* command =
-      app.add_subcommand("import", "Import keys from a file or directory written by holdfast export");
+  CLI::App* command = app.add_subcommand(
+      "import", "Import keys from an export, or from a JSON, YAML, TOML, properties or dotenv file");
   command
       ->add_option("PATH", arguments->path,
                    "File to read, or a directory with --format dir; - is standard input")
@@ -270,20 +268,20 @@ void add_import_command(CLI::App& app, Chosen& chosen) {
   command
       ->add_option(
           "--prefix", arguments->prefix,
-          "Prefix to prepend to each key, such as app/ (default: the prefix recorded in a JSON file)")
+          "Prefix to prepend to each key, such as app/ (default: the prefix recorded in a JSON export)")
       ->type_name("PREFIX");
-  add_format(*command, arguments->format);
+  add_import_format(*command, arguments->format);
   command->add_flag("--merge", arguments->rules.merge,
                     "Apply only the edits made to the file since its export. Fails if other clients have "
                     "changed the same keys");
   add_point_in_time(*command, "--base", arguments->base,
-                    "Revision or time of the export (default: the revision recorded in a JSON file)");
+                    "Revision or time of the export (default: the revision recorded in a JSON export)");
   command->add_flag("--delete", arguments->rules.remove,
                     "Delete keys that have the prefix but are not in the file");
   command->add_flag(kIncludeHeldOption, arguments->rules.include_held,
                     "Also write and delete keys that belong to a lease, or to a Consul session, lock or "
                     "semaphore. This can give a lock two holders");
-  command->add_flag("--dry-run", arguments->dry_run, "Show the changes without applying them");
+  add_write_options(*command, arguments->write);
   choose(command, chosen, arguments, import_keys);
 }
 

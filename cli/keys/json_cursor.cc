@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cstdint>
-#include <optional>
 
 #include "cli/input_file.h"
 
@@ -11,15 +9,6 @@ namespace holdfast::cli {
 namespace {
 
 constexpr int kMaxJsonDepth = 64;
-
-/// Parses "\uXXXX" at the start of `text`.
-std::optional<std::uint32_t> utf16_unit(std::string_view text) {
-  constexpr std::size_t kLength = 6;
-  if (text.size() < kLength || !text.starts_with("\\u")) return std::nullopt;
-  std::uint32_t unit = 0;
-  const char* const end = text.data() + kLength;
-  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? std::optional(unit) : std::nullopt;
-}
 
 }  // namespace
 
@@ -88,17 +77,9 @@ bool JsonCursor::append_escape(std::string& text) {
     at_ += 2;
     return true;
   }
-  std::optional<std::uint32_t> code = utf16_unit(text_.substr(at_));
-  if (!code) return false;
-  at_ += 6;
-  if (*code >= 0xD800 && *code < 0xE000) {  // a surrogate pair
-    const std::uint32_t low = utf16_unit(text_.substr(at_)).value_or(0);
-    if (*code >= 0xDC00 || low < 0xDC00 || low >= 0xE000) return false;
-    code = 0x10000 + ((*code - 0xD800) << 10U) + (low - 0xDC00);
-    at_ += 6;
-  }
-  append_utf8(text, *code);
-  return true;
+  const std::size_t length = append_unicode_escape(text, text_.substr(at_));
+  at_ += length;
+  return length != 0;
 }
 
 client::Result<std::string_view> JsonCursor::skip() {

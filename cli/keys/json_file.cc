@@ -28,7 +28,8 @@ class JsonFileReader {
     if (done) done = json_.finish();
     if (!done) return tl::unexpected(done.error());
     if (!has_entries_) {
-      return invalid(R"(has no list of keys; expected {"entries": [{"key": "color", "value": "blue"}]})");
+      return invalid(R"(has no list of keys; expected {"entries": [{"key": "color", "value": "blue"}]}, or )"
+                     R"(nested objects without a top-level "entries" or "prefix")");
     }
     return std::move(keys_);
   }
@@ -152,6 +153,19 @@ std::string to_json_file(const KeySet& keys) {
     separator = ",\n";
   }
   return text + "\n]}\n";
+}
+
+JsonContent classify_json(std::string_view text) {
+  JsonCursor json(text);
+  if (json.peek() != JsonCursor::Type::kObject) return JsonContent::kOther;
+  bool is_export = false;
+  const auto valid = json.read_object([&](const std::string& name) -> client::Result<void> {
+    is_export = name == "entries" || name == "prefix" || name == "prefix_base64";
+    if (is_export) return tl::unexpected(client::Error{});  // stops reading
+    return json.skip().map([](std::string_view) {});
+  });
+  if (is_export) return JsonContent::kExport;
+  return valid && json.finish() ? JsonContent::kDocument : JsonContent::kOther;
 }
 
 client::Result<KeySet> parse_json_file(std::string_view text) { return JsonFileReader(text).read(); }

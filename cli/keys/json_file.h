@@ -13,7 +13,14 @@ namespace holdfast::cli {
 /// string, because tools that read numbers as doubles would round them. Requires: keys.prefix.
 std::string to_json_file(const KeySet& keys);
 
-/// Reads that, and what `holdfast -o json get` prints. `text`: as decode_text() returns it.
+enum class JsonContent {
+  kExport,    ///< an object with the field "entries" or "prefix", even if the text is invalid after that name
+  kDocument,  ///< any other valid object
+  kOther,
+};
+JsonContent classify_json(std::string_view text);
+
+/// Reads an export, or what `holdfast -o json get` prints. `text`: as decode_text() returns it.
 /// Errors, as of all formats: kInvalidArgument, the end of a sentence that begins with the file.
 client::Result<KeySet> parse_json_file(std::string_view text);
 

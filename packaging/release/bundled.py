@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 from workspace import TREE, ReleaseError, Workspace, copy, run, write
 
-# These libraries are compiled into the programs. The static libraries in the tarball's command need no entry, because
-# holdfastd uses the shared libraries of the same source packages.
-HEADER_PACKAGES = ("libasio-dev", "libcli11-dev", "libexpected-dev", "nlohmann-json3-dev")
+# These libraries are compiled into the programs. The other static libraries in the tarball's command need no entry,
+# because holdfastd uses the shared libraries of the same source packages.
+EMBEDDED_PACKAGES = ("libasio-dev", "libcli11-dev", "libexpected-dev", "libyaml-dev", "nlohmann-json3-dev")
 COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
 NOTICE = """\
 Holdfast is licensed under the Apache License, Version 2.0, which is in the file LICENSE.
@@ -62,7 +62,7 @@ def copy_licenses(workspace: Workspace, packages: set[str], destination: pathlib
                            "Run scripts/deps, build again with HOLDFAST_CONSOLE=ON, and check the build's warnings.")
     copy(console, destination / "web-console.txt")
     copy(TREE / "LICENSE", destination / "LICENSE")
-    listing = run("dpkg-query", "--show", "--showformat=${Package} ${source:Package}=${source:Version}\n", *packages, *HEADER_PACKAGES)
+    listing = run("dpkg-query", "--show", "--showformat=${Package} ${source:Package}=${source:Version}\n", *packages, *EMBEDDED_PACKAGES)
     write(destination / "NOTICE", NOTICE + listing)
     for line in listing.splitlines():
         package = line.split()[0]

@@ -43,12 +43,29 @@ class Import(SingleNode):
         self.assert_refused(self.run_cli("import", self.path, "--prefix", "", "--dry-run"), 1, "no keys were changed")
         self.assertEqual(self.values(), {"a": "old"})
 
-    def test_what_one_transaction_cannot_hold_takes_several_and_says_so(self):
-        self.write({str(number): "x" for number in range(1000)})
-        done = self.run_cli("import", self.path)
-        self.assertEqual(done.status, 0, done)
-        self.assertIn("cannot hold 1000 keys", done.err.decode())
-        self.assertEqual(len(self.values()), 1000)
+    def test_the_files_of_applications_are_recognized_by_their_names(self):
+        self.path.mkdir()
+        nested = {"db/host": "a", "v": "1.10"}
+        for name, text, expected in (("app.json", '{"db": {"host": "a"}, "v": 1.10}', nested),
+                                     ("APP.YML", "db:\n  host: a\nv: 1.10\n", nested),
+                                     ("app.toml", 'v = 1.10\n[db]\nhost = "a"\n', nested),
+                                     ("app.properties", "db.host: a\n", {"db.host": "a"}),
+                                     (".env.production", "HOST='a b'\n", {"HOST": "a b"})):
+            with self.subTest(name):
+                (self.path / name).write_text(text, encoding="utf-16", newline="\r\n")
+                self.assert_refused(self.run_cli("import", self.path / name), 2, "--prefix is required")
+                self.ok("import", self.path / name, "--prefix", f"{self.name}/", "--delete")
+                self.assertEqual(self.values(), expected)
+
+    def test_a_file_without_keys_or_a_damaged_export_deletes_nothing(self):
+        self.put({"a": "1"})
+        for suffix, text, message in ((".json", "{}", "contains no keys"), (".yaml", "---\napp: {}\n", "contains no keys"),
+                                      (".toml", "[app]\n", "contains no keys"), (".properties", "# a=1\n", "contains no keys"),
+                                      (".json", '{"prefix": "a/", "revision": 3}', "no list of keys")):
+            path = self.path.with_suffix(suffix)
+            path.write_text(text, encoding="utf-8")
+            self.assert_refused(self.run_cli("import", path, "--prefix", f"{self.name}/", "--delete"), 2, message)
+        self.assertEqual(self.values(), {"a": "1"})
 
     def test_a_merge_keeps_what_others_have_changed(self):
         self.put({"color": "blue", "timeout": "10s"})

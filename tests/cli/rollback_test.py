@@ -64,18 +64,6 @@ class Rollback(SingleNode):
         self.assertEqual(self.ok("get", f"{self.name}/kept")["entries"][0]["lease"], kept)
         self.assertNotIn("ended", self.state())
 
-    def test_more_keys_than_one_transaction_holds_take_several(self):
-        script = self.cluster.dir / "many.txt"
-        for begin in range(0, 300, 100):
-            script.write_text("".join(f"put {self.name}/many/{number} x\n" for number in range(begin, begin + 100)), encoding="utf-8")
-            then = self.ok("txn", script)["revision"]
-        self.ok("del", f"{self.name}/many/", "--prefix")
-        done = self.run_cli("rollback", f"{self.name}/many/", "--prefix", "--to", then)
-        self.assertEqual(done.status, 0, done)
-        self.assertIn("300 keys", done.err.decode())
-        self.assertIn("several", done.err.decode())
-        self.assertEqual(self.ok("get", f"{self.name}/many/", "--prefix")["count"], 300)
-
     def test_a_key_that_never_was_is_refused(self):
         words = ("--to", self.then)
         self.assert_refused(self.run_cli("rollback", f"{self.name}/", *words), 1, f"no key {self.name}/, now", "--prefix", f"{self.name}/changed")

@@ -85,7 +85,8 @@ class StaticCommand(unittest.TestCase):
     def test_it_includes_the_licences_of_its_libraries(self):
         text = (self.files / "usr/share/doc/holdfast-static/copyright").read_text()
         self.assertIn("The Holdfast authors", text)
-        for package in ("libcapnp-dev", "libssl-dev", "libsqlite3-dev", "libtomlplusplus-dev", "libcli11-dev", "nlohmann-json3-dev"):
+        for package in ("libcapnp-dev", "libssl-dev", "libsqlite3-dev", "libtomlplusplus-dev", "libyaml-dev", "libcli11-dev",
+                        "nlohmann-json3-dev"):
             self.assertIn(f"\n== {package} ", text)
             self.assertIn(pathlib.Path("/usr/share/doc", package, "copyright").read_text(), text)
         self.assertIn("GCC Runtime Library Exception", text)

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "cli/keys/file_format.h"
+#include "holdfast/result.h"
+
+namespace holdfast::cli {
+
+struct ImportFile {
+  KeySet keys;
+  bool is_export = false;  ///< in JSON, so the keys are complete even if the file records no prefix
+};
+
+/// Chooses the parser. Without `format`, an export is recognized by its content, whatever its name, and any
+/// other file by its name. `text`: as decode_text() returns it. Requires: `format` is not kDirectory.
+/// Errors: as parse_json_file.
+client::Result<ImportFile> parse_import_file(std::string_view text, std::string_view path,
+                                             std::optional<FileFormat> format);
+
+}  // namespace holdfast::cli
