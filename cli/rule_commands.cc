@@ -60,6 +60,27 @@ std::string violation_count(std::size_t count) {
   return count == 1 ? "1 existing key violates" : std::to_string(count) + " existing keys violate";
 }
 
+/// `before`: the rules that applied to the scope's keys before `rule` was set.
+void warn_about_scope(const client::Rule& rule, const std::vector<client::Rule>& before) {
+  const config::KeyRange scope = scope_of_rule(rule);
+  const auto old = std::ranges::find(before, scope, scope_of_rule);
+  if (old != before.end() && table_rule(*old) != table_rule(rule))
+    complain("this replaces the previous rule: " + printable(rule_text(table_rule(*old))));
+  const auto other = std::ranges::find_if(before, [&](const client::Rule& one) {
+    return one.type != rule.type && one.type != RuleType::kAny && scope_of_rule(one) != scope;
+  });
+  if (other != before.end() && rule.type != RuleType::kAny) {
+    complain("warning: values must also satisfy the rule for " +
+             printable(config::text_of_keys(scope_of_rule(*other))) + ", which is " +
+             printable(rule_text(table_rule(*other))));
+  }
+  if (scope.begin.ends_with('*') || (scope.is_one_key() && scope.begin.ends_with('/'))) {
+    complain("warning: " + printable(config::text_of_keys(scope)) +
+             " has no wildcard; for a prefix, use keys:" +
+             printable(scope.begin.substr(0, scope.begin.find_last_not_of('*') + 1)));
+  }
+}
+
 /// The rule is in force before the keys are read, so no violation can appear after the report.
 int set_rule(Context& context, const client::Rule& arguments) {
   client::Rule rule = arguments;
@@ -82,11 +103,7 @@ int set_rule(Context& context, const client::Rule& arguments) {
                         return json;
                       });
 
-  const auto old = std::ranges::find(*before, scope, scope_of_rule);
-  if (old != before->end() && table_rule(*old) != table_rule(rule))
-    complain("this replaces the previous rule: " + printable(rule_text(table_rule(*old))));
-  if (scope.is_one_key() && scope.begin.ends_with('/'))
-    complain("warning: " + name + " is one key; for a prefix, use keys:" + printable(scope.begin));
+  warn_about_scope(rule, *before);
   if (!violations) {
     complain("warning: the rule is set, but the existing keys were not checked: " +
              violations.error().message);
@@ -126,6 +143,8 @@ int check_stored_keys(Context& context, const client::Rule& arguments) {
     scope.begin = std::max(scope.begin, wanted.begin);
     if (!wanted.end.empty() && scope.contains(wanted.end)) scope.end = wanted.end;
     const auto found = find_stored_violations(client, scope, {std::exchange(outer, end), end});
+    if (!found && found.error().code == client::Errc::kPermissionDenied)
+      return fail({found.error().code, found.error().message + "; to check only your keys, add keys:PREFIX"});
     if (!found) return fail(found.error());
     violations.insert(violations.end(), found->begin(), found->end());
   }

@@ -1,8 +1,10 @@
 #include <algorithm>
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "cli/arguments.h"
@@ -80,6 +82,9 @@ const char* fault_of(const ExportArguments& arguments) {
     return "--update requires --format dir; the other formats always replace the whole file";
   if (arguments.backup && (arguments.update || arguments.revision != 0))
     return "--update and --revision need the history of the keys, which a backup does not contain";
+  std::error_code ignored;
+  if (arguments.backup && std::filesystem::equivalent(*arguments.backup, arguments.path, ignored))
+    return "--output would overwrite the backup; choose another file";
   if (arguments.include_held && !arguments.backup)
     return "--include-held requires --backup; an export from a cluster always includes held keys";
   return nullptr;
@@ -99,6 +104,7 @@ client::Result<KeySet> keys_of_cluster(client::Client& client, const ExportArgum
   if (!found) return tl::unexpected(found.error());
   KeySet keys{arguments.prefix};
   keys.revision = arguments.revision == 0 ? found->revision : arguments.revision;
+  if (found->revision == keys.revision) keys.epoch = found->epoch;
   if (const auto members = client.members()) keys.cluster_id = members->cluster_id;
   for (client::KeyValue& entry : found->entries) add_exported_key(keys, std::move(entry));
   return keys;

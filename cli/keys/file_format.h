@@ -44,6 +44,8 @@ struct KeySet {
   std::map<std::string, std::uint64_t> flags = {};
   /// Content that may be unintended. Each is a phrase that follows the name of the file.
   std::vector<std::string> warnings = {};
+  /// Of `revision`; 0: not known. A cluster that starts again without its data keeps its ID, but not this.
+  std::uint64_t epoch = 0;
 };
 
 /// Checks the limits of an import before an entry is added to `keys`.

@@ -111,6 +111,12 @@ client::Result<KeySet> read_keys(const ImportArguments& arguments, std::string& 
     if (auto checked = check_prefix(*arguments.prefix, keys); !checked)
       return tl::unexpected(checked.error());
   }
+  if (arguments.prefix && arguments.rules.remove && file->needs_separator &&
+      ends_in_a_word(*arguments.prefix)) {
+    const std::string prefix = printable(*arguments.prefix);
+    return invalid("--delete with --prefix " + prefix + " would also delete keys such as " + prefix +
+                   "2/a; end the prefix with a separator, as in --prefix " + prefix + "/");
+  }
   recorded_prefix = keys.prefix.value_or("");
   if (arguments.prefix) keys.prefix = arguments.prefix;
   if (auto checked = check_prefixed_size(keys); !checked)
@@ -143,12 +149,15 @@ client::Result<void> find_base(client::Client& client, const ImportArguments& ar
   } else if (file.revision != 0 && file.cluster_id != 0) {
     const auto members = client.members();
     if (!members) return tl::unexpected(members.error());
-    if (members->cluster_id != file.cluster_id) file.revision = 0;
+    const auto is_lost = client::Settings::is_history_lost(client, {file.revision, file.epoch});
+    if (!is_lost) return tl::unexpected(is_lost.error());
+    if (members->cluster_id != file.cluster_id || (*is_lost && file.epoch != 0)) file.revision = 0;
   }
   if (file.revision != 0 || !arguments.rules.merge) return {};
-  return invalid(arguments.name() +
-                 " was exported from another cluster, so there is no base revision to merge from; import it "
-                 "without --merge");
+  return invalid(
+      arguments.name() +
+      " was exported from another cluster, or before this cluster lost its data, so there is no base "
+      "revision to merge from; import it without --merge");
 }
 
 void tell_of(const std::vector<ChangedByBoth>& keys, const ImportArguments& arguments,

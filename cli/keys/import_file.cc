@@ -45,7 +45,11 @@ client::Result<ImportFile> parse_import_file(std::string_view text, std::string_
       return tl::unexpected(keys.error());
     }
   }
-  return parse_application_file(text, chosen).map([](KeySet keys) { return ImportFile{std::move(keys)}; });
+  // Released versions import the formats of variables with any prefix, if --format names them.
+  const bool needs_separator = format != FileFormat::kDotenv && format != FileFormat::kEnvFile;
+  return parse_application_file(text, chosen).map([needs_separator](KeySet keys) {
+    return ImportFile{std::move(keys), false, needs_separator};
+  });
 }
 
 }  // namespace holdfast::cli

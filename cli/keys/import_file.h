@@ -10,7 +10,8 @@ namespace holdfast::cli {
 
 struct ImportFile {
   KeySet keys;
-  bool is_export = false;  ///< in JSON, so the keys are complete even if the file records no prefix
+  bool is_export = false;        ///< in JSON, so the keys are complete even if the file records no prefix
+  bool needs_separator = false;  ///< with --delete, --prefix must not end in the middle of a name
 };
 
 /// Chooses the parser. Without `format`, an export is recognized by its content, whatever its name, and any

@@ -28,8 +28,9 @@ class JsonFileReader {
     if (done) done = json_.finish();
     if (!done) return tl::unexpected(done.error());
     if (!has_entries_) {
-      return invalid(R"(has no list of keys; expected {"entries": [{"key": "color", "value": "blue"}]}, or )"
-                     R"(nested objects without a top-level "entries" or "prefix")");
+      return invalid(
+          R"(has no list of keys; expected {"entries": [{"key": "color", "value": "blue"}]}, or )"
+          R"(nested objects; for a top-level setting named "entries" or "prefix", use --format yaml)");
     }
     return std::move(keys_);
   }
@@ -43,9 +44,10 @@ class JsonFileReader {
       if (std::exchange(has_entries_, true)) return wrong("the field \"entries\" appears twice");
       return json_.read_array([this] { return read_entry(); });
     }
-    if (name == "cluster_id" && json_.peek() == Type::kString) {
+    if ((name == "cluster_id" || name == "epoch") && json_.peek() == Type::kString) {
+      std::uint64_t& field = name == "epoch" ? keys_.epoch : keys_.cluster_id;
       return json_.read_string().map(
-          [this](const std::string& id) { keys_.cluster_id = std::strtoull(id.c_str(), nullptr, 16); });
+          [&field](const std::string& id) { field = std::strtoull(id.c_str(), nullptr, 16); });
     }
     if (name != "revision") return skip();
     return json_.skip().map([this](std::string_view text) {
@@ -139,6 +141,7 @@ std::string to_json_file(const KeySet& keys) {
   set_bytes(head, "prefix", *keys.prefix);
   head["revision"] = keys.revision;
   if (keys.cluster_id != 0) head["cluster_id"] = id_text(keys.cluster_id);
+  if (keys.epoch != 0) head["epoch"] = id_text(keys.epoch);
   std::string text = head.dump();
   text.back() = ',';  // instead of the closing brace
   text += "\"entries\":[";

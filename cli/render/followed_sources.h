@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "cli/render/followed_services.h"
+#include "cli/render/key_folders.h"
 #include "cli/render/template_data.h"
 
 namespace holdfast::cli {
 
 /// The services and keys that templates need. A watch only signals that keys have changed. All keys are then
 /// read at one revision, so that no file reflects part of a transaction, and a gap in a watch loses nothing.
-/// If the cluster has lost its data and has none of the keys, the last keys stay in use.
 class FollowedSources {
  public:
   /// Sends no request yet.
@@ -30,19 +30,14 @@ class FollowedSources {
  private:
   void follow(Queries queries);
   client::Result<void> read_keys();
-  client::Result<void> accept_keys(std::map<std::string, std::string> keys, client::HistoryPosition position);
-  client::Result<void> check_missing_keys();
 
   client::Client& client_;
   InstanceCache cache_;
   Queries queries_;
   FollowedServices services_;
   std::map<Query, std::optional<client::Watch>> watches_;  ///< of keys and prefixes
-  std::map<std::string, std::string> keys_;
+  KeyFolders folders_{client_, cache_};
   bool are_keys_stale_ = false;
-  std::optional<client::HistoryPosition> seen_ = cache_.load_key_position();  ///< of the last read with keys
-  bool are_keys_lost_ = false;
-  bool is_rewritten_ = false;  ///< a watch has reported a change of a lost key, which may be deleted again
 };
 
 }  // namespace holdfast::cli

@@ -65,23 +65,26 @@ void InstanceCache::save_service_names(const std::set<std::string>& names) {
     complain("cannot update the cache: " + saved.error().message);
 }
 
-std::optional<client::HistoryPosition> InstanceCache::load_key_position() const {
-  if (directory_.empty()) return std::nullopt;
-  std::istringstream text(read_file(directory_ / kKeyPositionFile, limits::kKiB).value_or(""));
+InstanceCache::KeyPositions InstanceCache::load_key_positions() const {
+  KeyPositions positions;
+  if (directory_.empty()) return positions;
+  std::istringstream text(read_file(directory_ / kKeyPositionFile, 64 * limits::kMiB).value_or(""));
   client::HistoryPosition position;
-  if (text >> position.revision >> position.epoch) return position;
-  return std::nullopt;
+  for (std::string line; text >> position.revision >> position.epoch && std::getline(text, line);) {
+    std::string_view rest = trimmed(line);
+    if (!rest.starts_with('"')) break;
+    if (auto folder = take_quoted(rest)) positions.emplace(*std::move(folder), position);
+  }
+  return positions;
 }
 
-void InstanceCache::save_key_position(const std::optional<client::HistoryPosition>& position) {
+void InstanceCache::save_key_positions(const KeyPositions& positions) {
   if (!is_usable()) return;
-  const std::filesystem::path file = directory_ / kKeyPositionFile;
-  if (!position) {
-    unlink(file.c_str());
-    return;
-  }
-  const std::string text = std::to_string(position->revision) + " " + std::to_string(position->epoch) + "\n";
-  if (const auto saved = replace_file(file, text); !saved)
+  std::string text;
+  for (const auto& [folder, position] : positions)
+    text += std::to_string(position.revision) + " " + std::to_string(position.epoch) + " " +
+            in_quotes(folder) + "\n";
+  if (const auto saved = replace_file(directory_ / kKeyPositionFile, text); !saved)
     complain("cannot update the cache: " + saved.error().message);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <filesystem>
-#include <optional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -12,8 +12,8 @@ namespace holdfast::cli {
 
 /// The directory in which `render` keeps the last known instances across a restart. It holds one resolver
 /// cache file (docs/internals/formats/resolver.md) for each service, the file "services" with one quoted
-/// name per line, and the file "keys.position" with a revision and its epoch. The directory is created on
-/// first use. If that fails, a warning is printed and nothing is cached.
+/// name per line, and the file "keys.position" with a revision, an epoch and a quoted folder per line. The
+/// directory is created on first use. If that fails, a warning is printed and nothing is cached.
 class InstanceCache {
  public:
   /// An empty path disables the cache.
@@ -27,9 +27,10 @@ class InstanceCache {
   std::set<std::string> load_service_names();
   void save_service_names(const std::set<std::string>& names);
 
-  /// Where the cluster last had any of the templates' keys. Saving nullopt deletes the file.
-  std::optional<client::HistoryPosition> load_key_position() const;
-  void save_key_position(const std::optional<client::HistoryPosition>& position);
+  /// Where the cluster last had keys in each folder that the templates read.
+  using KeyPositions = std::map<std::string, client::HistoryPosition>;
+  KeyPositions load_key_positions() const;
+  void save_key_positions(const KeyPositions& positions);
 
  private:
   bool is_usable();

@@ -32,6 +32,12 @@ class BackupExport(SingleNode):
         with urllib.request.urlopen(request, timeout=30) as response:
             return json.load(response)
 
+    def test_the_output_never_replaces_the_backup(self) -> None:
+        self.ok("put", self.prefix + "a", "1")
+        self.ok("snapshot", "save", self.backup)
+        self.assert_refused(self.export("--output", f"{self.backup.parent}/./{self.backup.name}"), 2, "overwrite the backup")
+        self.ok("snapshot", "show", self.backup)
+
     def test_one_prefix_is_restored_and_the_others_stay(self) -> None:
         neighbour = self.prefix[:-1] + "0"
         for key, value in ((b"color", b"blue"), (b"raw\xff", b"\xfe\r\n"), (b"", b""), (b"large", b"x" * 100_000)):

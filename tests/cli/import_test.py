@@ -116,6 +116,21 @@ class Import(SingleNode):
         self.ok("import", self.path)
         self.assertEqual(self.values(), {"color": "green"})
 
+    def test_a_file_of_a_lost_history_cannot_be_merged(self):
+        self.put({"color": "blue"})
+        self.ok("export", f"{self.name}/", "--output", self.path)
+        self.edit('"blue"', '"green"')
+        self.ok("import", self.path, "--merge", "--dry-run")
+        self.edit(json.loads(self.path.read_text())["epoch"], "0000000000000abc")
+        self.assert_refused(self.run_cli("import", self.path, "--merge"), 1, "lost its data")
+        self.assertEqual(self.values(), {"color": "blue"})
+
+    def test_delete_with_a_prefix_without_its_slash_spares_the_neighbors(self):
+        self.put({"color": "blue"})
+        self.path.write_text("color: green\n")
+        self.assert_refused(self.run_cli("import", self.path, "--format", "yaml", "--prefix", self.name, "--delete"), 2, f"{self.name}/")
+        self.assertEqual(self.values(), {"color": "blue"})
+
     def test_a_prefix_without_its_slash_is_refused(self):
         self.path.mkdir()
         (self.path / "color").write_text("blue\n", encoding="utf-8")

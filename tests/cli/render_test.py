@@ -356,3 +356,18 @@ class LostData(InFolder):
         self.assertEqual(self.file.read_text(), "3.x")
         self.wipe("--restore", backup)
         self.await_content(".")
+
+    def test_folders_are_restored_one_at_a_time(self) -> None:
+        template = "{{#keys app/}}{{value}}{{/keys app/}}.{{#keys acl/}}{{value}}{{/keys acl/}}"
+        self.ok("put", "app/a", "1", "acl/a", "deny")
+        running = self.follow(template)
+        self.await_content("1.deny")
+        self.wipe()
+        self.await_message(running, "has lost its data")
+        self.ok("put", "app/a", "2")
+        self.await_content("2.deny")
+        running.close()
+        self.assert_refused(self.once(template), 1, "has lost its data", "acl/")
+        self.ok("put", "acl/b", "allow")
+        self.follow(template)
+        self.await_content("2.allow")

@@ -126,6 +126,12 @@ class Command(unittest.TestCase):
         self.assertIn("replaces the previous rule: int of at most 64", self.text("set", "keys:old/", "--allow", "a", "--allow", "b"))
         self.assertRegex(self.text("list", "key:old/x"), r"^SCOPE +RULE\nkeys:old/ +enum a\|b\n$")
 
+    def test_a_probable_mistake_causes_a_warning(self):
+        self.assertIn("for a prefix, use keys:star/\n", self.text("set", "keys:star/*", "--type", "int"))
+        self.assertIn("for a prefix, use keys:one/\n", self.text("set", "key:one/", "--type", "int"))
+        self.assertNotIn("warning", self.text("set", "keys:both/", "--type", "int"))
+        self.assertIn("must also satisfy the rule for keys:both/", self.text("set", "key:both/a", "--allow", "x"))
+
     def test_a_wrong_command_line_names_the_fix(self):
         for words, expected in {("shop/", "--no-delete"): "keys:PREFIX", ("locks:shop/", "--no-delete"): "keys:PREFIX",
                                 ("key:a",): "--type", ("key:a", "--min", "1"): "need the type int",
