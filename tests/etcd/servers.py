@@ -67,6 +67,13 @@ def one_member(bin_dir: pathlib.Path, kind: str = AGAINST) -> Cluster:
     return {"holdfast": Holdfast, "etcd": Etcd}[kind](bin_dir, scratch(), 1)
 
 
+class HoldfastWithEtcdLimits(Holdfast):
+    """By default, the native API accepts larger transactions than etcd does."""
+
+    def command(self, node: int) -> list[str]:
+        return [*super().command(node), "--max-txn-ops", "128"]
+
+
 @contextlib.contextmanager
 def comparison(against: str, bin_dir: pathlib.Path, members: int = 1, through: str = "library") -> Iterator[Comparison]:
     """`against`: holdfast, or etcd, which must agree with itself. `through`: how Holdfast is asked, by its library or by the gateway of
@@ -79,7 +86,7 @@ def comparison(against: str, bin_dir: pathlib.Path, members: int = 1, through: s
         if against == "etcd":
             yield Comparison(reference, etcd())
             return
-        holdfast = Holdfast(bin_dir, scratch(), members)
+        holdfast = (Holdfast if through == "gateway" else HoldfastWithEtcdLimits)(bin_dir, scratch(), members)
         stack.enter_context(holdfast)
         gateway = Gateway(holdfast.clients[0], GatewayAnswers()) if through == "gateway" else None
         other = stack.enter_context(contextlib.closing(gateway or Native(bin_dir, holdfast.clients)))
