@@ -4,7 +4,7 @@ import shutil
 import stat
 import time
 
-from scenario import Scenario, encoded, throughout, until
+from scenario import LONG_TTL_MS, Scenario, encoded, throughout, until
 
 OUTAGE_TIMEOUT_MS = 3000
 
@@ -46,6 +46,26 @@ class Cached(Scenario):
 
 
 class Files(Cached):
+    def test_many_starts_wait_for_an_outage_only_once(self):
+        self.fill(self.connect())
+        client = self.connect_during_outage()
+        with self.on_time():  # 24 timeouts would take 72 s.
+            for number in range(8):
+                handles = [client.open("follow", prefix=self.prefix, cache_file=str(self.settings_file)), self.resolve(client)]
+                self.assertEqual(first_pick(client, handles[1]), "cached")
+                client.open("register", service=self.name + "-new", instance=str(number), address="127.0.0.1", port=9000 + number,
+                            ttl_ms=LONG_TTL_MS, outlast_outages=True)
+        self.cluster.heal()
+        until(lambda: len(self.cluster.instances(self.name + "-new")) == 8, "all instances are registered")
+        until(lambda: not client.call("snapshot", handle=handles[0])["stale"], "the settings are current")
+        self.cluster.write({self.key: "5"})
+        self.assertEqual(client.call("snapshot", handle=self.started(client))["value"], 5)  # A start reads the cluster again.
+
+    def started(self, client):
+        follower = self.follow(client)
+        client.result(follower)
+        return follower
+
     def test_a_client_starts_from_its_files_and_then_catches_up(self):
         writer, binary = self.connect(), self.prefix + "binary"
         writer.call("put", key=binary, value="00ff0a")

@@ -28,6 +28,28 @@ class Registration(Scenario):
         # A resolver would keep using an instance that had disappeared only with its lease.
         until(lambda: client.call("pick", handle=resolver)["instance"] is None, "the instance receives no traffic")
 
+    def test_an_update_keeps_the_other_properties_and_survives_a_lost_lease(self):
+        client = self.connect()
+        registration = self.register(client, ttl_ms=SHORT_TTL_MS, weight=7, zone="eu-1a")
+        client.call("set_health", handle=registration, health="warning")
+        client.call("update", handle=registration, weight=0)
+        client.call("update", handle=registration, metadata={"stage": "canary"})
+        client.rejected("invalid_argument", "update", handle=registration, weight=5, metadata={"": "no key"})
+        for _ in range(2):
+            instance = until(self.instance, "the instance is registered")
+            self.assertEqual([instance[field] for field in ("weight", "zone", "health")], [0, "eu-1a", "warning"])
+            self.assertIn("canary", str(instance["metadata"]))
+            self.cluster.revoke(instance["lease"])
+
+    def test_an_instance_registers_in_the_background_after_an_outage(self):
+        self.proxy.refuse()
+        client = self.connect(timeout_ms=3000)
+        registration = self.register(client, ttl_ms=LONG_TTL_MS, outlast_outages=True)
+        self.cluster.heal()
+        until(self.instance, "the instance is registered")
+        client.release(registration)
+        self.assertIsNone(self.instance())
+
     def test_an_instance_returns_with_its_health_after_a_lost_lease(self):
         client = self.connect()
         client.call("set_health", handle=self.register(client, ttl_ms=SHORT_TTL_MS), health="warning")
@@ -74,6 +96,29 @@ class Resolver(Scenario):
         self.add("light")
         self.await_picks(resolver, "heavy", "light")
         self.assertAlmostEqual(self.picks(resolver, 400)["heavy"], 300, delta=55)  # Six standard deviations.
+
+    def test_the_nearest_zone_is_preferred_until_it_fails(self):
+        for instance, zone in (("near", "eu-1a"), ("next", "eu-1b"), ("far", "us-1a")):
+            self.add(instance, zone=zone)
+        resolver = self.client.open("resolver", service=self.name, near="eu-1a")
+        self.assertEqual(set(self.picks(resolver, 30)), {"near"})
+        self.client.call("pick", handle=resolver, failing=["near"])
+        self.assertEqual(set(self.picks(resolver, 3)), {"next"})
+
+    def test_a_last_known_instance_is_reported_until_another_service_takes_its_address(self):
+        def is_last_known():
+            return self.client.call("is_stale", handle=resolver)["last_known"]
+        self.add("lost", port=8090)
+        resolver = self.client.open("resolver", service=self.name)
+        self.assertFalse(is_last_known())
+        self.cluster.revoke(self.lease)
+        until(is_last_known, "the resolver uses the last known instances")
+        self.await_picks(resolver, "lost")
+        self.assertIn(self.name, self.await_logged(self.client, "using the last known instances"))
+        self.cluster.register(self.name + "-other", "successor", port=8090)
+        self.await_picks(resolver, None)
+        self.assertFalse(is_last_known())
+        self.await_logged(self.client, "stopped using the last known instances")
 
     def test_the_first_pick_is_random(self):
         for instance in "abcdefgh":
