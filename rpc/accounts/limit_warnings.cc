@@ -114,7 +114,9 @@ void check_history(const node::Node& node, const node::MemoryStatus& memory, War
   const state::HistoryMarks::Mark& first = marks.all().begin()->second;
   const milliseconds age = node.cluster_time() - first.time;
   const milliseconds wanted = limits.age.value_or(milliseconds(0));
-  const bool is_full = is_close(marks.end().bytes - first.bytes, limits.bytes.value_or(0));
+  // A compaction ends at a mark, so it can leave a small history far below its limit.
+  const std::uint64_t rounding = first.bytes > 0 ? state::HistoryMarks::kBytes : 0;
+  const bool is_full = is_close(marks.end().bytes - first.bytes + rounding, limits.bytes.value_or(0));
   if (age >= wanted / kShortHistoryDivisor || (!is_full && !memory.limits_history)) return;
   found.push_back({"short_history", "the key history covers only " +
                                         duration_text(std::chrono::ceil<std::chrono::seconds>(age)) +

@@ -174,8 +174,11 @@ class Sharing(unittest.TestCase):
 
     def test_a_writer_that_erases_the_history_is_reported(self):
         self.start("--history-size", "1MiB")
-        for _ in range(40):
-            self.ask("batch", "config/put", put={"key": "batch/large", "value": "v" * 100_000})
+        self.assertNotIn("short_history", self.cluster.conditions())
+        # The second write exceeds the limit, so the compaction leaves an empty history.
+        revision = [self.ask("batch", "config/put", put={"key": "batch/large", "value": "v" * 400_000}) for _ in range(2)][0]["revision"]
+        eventually(lambda: "error" in self.ask("batch", "config/get", get={"range": {"key": "batch/large"}, "revision": revision}),
+                   "the history is compacted")
         self.await_condition("short_history")
 
 
