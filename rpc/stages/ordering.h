@@ -44,8 +44,8 @@ class OrderingStage {
   }
   static Error overtaken() {
     return {Errc::kUnavailable,
-            "the leader changed, and a later write on the same connection took effect first; nothing was "
-            "changed"};
+            "this write had to be retried, and a later write on the same connection took effect first; "
+            "nothing was changed"};
   }
 
  private:
