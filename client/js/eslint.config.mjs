@@ -25,9 +25,10 @@ export default typescript.config(
     files: ["**/*.mjs"],
     languageOptions: {
       globals: Object.fromEntries(
-        ["AbortController", "AbortSignal", "Buffer", "console", "fetch", "performance", "process", "URL"].map(
-          (name) => [name, "readonly"],
-        ),
+        [
+          "AbortController", "AbortSignal", "Buffer", "console", "fetch", "performance", "process",
+          "ReadableStream", "Request", "URL",
+        ].map((name) => [name, "readonly"]),
       ),
     },
   },

@@ -22,6 +22,7 @@ export class Cache<T> {
   #source: (() => { data: T; ageMs: number }) | undefined;
   #isDirty = false;
   #isDenied = false;
+  #hasRead = false;
   #isFailing = false;
 
   /** When the signal aborts, the cache writes its pending changes and stops. */
@@ -68,6 +69,7 @@ export class Cache<T> {
 
   /** Writes the file again if a denial has deleted it. */
   readSucceeded(): void {
+    this.#hasRead = true;
     if (!this.#isDenied) return;
     this.#isDenied = false;
     if (this.#source) this.store(this.#source);
@@ -75,10 +77,10 @@ export class Cache<T> {
 
   /**
    * Deletes the file if the error of a read or a watch is a denial. Rejected credentials delete the file
-   * only at the start, because they may be being rotated. Never rejects.
+   * only before the first read, because they may be being rotated. Never rejects.
    */
-  async deleteIfDenied(error: unknown, { isStart = false } = {}): Promise<void> {
-    if (this.#isDenied || !hasCode(error, "permission_denied", ...isStart ? CREDENTIALS : [])) return;
+  async deleteIfDenied(error: unknown): Promise<void> {
+    if (this.#isDenied || !hasCode(error, "permission_denied", ...this.#hasRead ? [] : CREDENTIALS)) return;
     this.#isDenied = true;
     try {
       await this.#core.accessFile(() => deleteCacheFile(this.#path));

@@ -2,6 +2,7 @@ import { acquire, campaignChecks, type CampaignOptions, lockChecks, type LockOpt
 import { Core } from "./core.js";
 import { type Leader, leaders, Leadership, toLeader } from "./election.js";
 import { hasCode } from "./errors.js";
+import { createFetch, type FetchOptions } from "./fetch.js";
 import { registerChecks, type RegisterOptions } from "./instance.js";
 import * as keys from "./keys.js";
 import { Lock } from "./lock.js";
@@ -218,6 +219,14 @@ export class Client implements AsyncDisposable {
       check.nonEmptyText("the service name", service);
       return Resolver.open(this.#core, service, options, limits);
     });
+  }
+
+  /**
+   * Returns a fetch() that sends requests for NAME.service.holdfast to the instances of that service, and
+   * passes other requests to the global fetch(). It keeps one resolver per service until close().
+   */
+  createFetch(options: FetchOptions = {}): typeof fetch {
+    return createFetch((service, resolverOptions) => this.resolver(service, resolverOptions), options);
   }
 
   /**

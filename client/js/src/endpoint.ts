@@ -14,7 +14,8 @@ export interface Address {
 const LOOKUP_INTERVAL_MS = 1000;
 /** The hints of net.connect(), which omit the address families that this machine cannot use. */
 const LOOKUP_HINTS = process.platform === "win32" ? 0 : ADDRCONFIG;
-const ENDPOINT = /^(?:https?:\/\/)?(?:\[([\da-f:.]+(?:%[\w.-]+)?)\]|([\w.-]{1,254})):(\d{1,5})\/?$/i;
+const ENDPOINT = /^(?:(https?):\/\/)?(?:\[([\da-f:.]+(?:%[\w.-]+)?)\]|([\w.-]{1,254}))(?::(\d{1,5}))?\/?$/i;
+const DEFAULT_PORTS: Record<string, number> = { http: 80, https: 443 };
 
 export function parseAddress(endpoint: string): Address {
   if (endpoint.includes("@")) {
@@ -23,13 +24,13 @@ export function parseAddress(endpoint: string): Address {
   const address = tryParseAddress(endpoint);
   if (address) return address;
   throw invalid(`the endpoint "${endpoint.slice(0, 60)}" is not HOST:PORT with a port from 1 to 65535, `
-    + "such as 127.0.0.1:2379 or [::1]:2379");
+    + "such as 127.0.0.1:2379 or [::1]:2379, or a URL such as https://holdfast.example.com");
 }
 
 export function tryParseAddress(endpoint: string): Address | undefined {
-  const match = ENDPOINT.exec(endpoint);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
+  const [, scheme = "", ipv6, name, digits] = ENDPOINT.exec(endpoint) ?? [];
+  const host = ipv6 ?? name;
+  const port = Number(digits ?? DEFAULT_PORTS[scheme.toLowerCase()]);
   return host !== undefined && port >= 1 && port <= 65535 ? { host, port } : undefined;
 }
 

@@ -4,7 +4,8 @@ export { type Leader, Leadership } from "./election.js";
 export {
   ClientClosedError, HoldfastError, LockLostError, RejectedError, UnknownOutcomeError,
 } from "./errors.js";
-export type { Health, RegisterOptions } from "./instance.js";
+export type { FetchOptions } from "./fetch.js";
+export type { Health, InstanceChanges, RegisterOptions } from "./instance.js";
 export type { Compare, Entry, Listing, Step, StepResult, Transaction, TransactionResult } from "./keys.js";
 export { Lock } from "./lock.js";
 export type { LeadOptions, RunOnceOptions, RunOutcome } from "./recipes.js";

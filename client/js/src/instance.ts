@@ -31,11 +31,25 @@ export interface RegisterOptions extends CallOptions {
    * The instance stays listed until its last worker leaves.
    */
   shared?: boolean | undefined;
+  /** If the cluster is unavailable, register() succeeds, and the registration continues in the background. */
+  outlastOutages?: boolean | undefined;
 }
+
+/** The properties that a running instance can change. */
+export type InstanceChanges = Pick<RegisterOptions, "weight" | "tags" | "metadata" | "zone" | "version">;
 
 /** @internal */
 export const checkHealth = check.oneOf("passing", "warning", "critical");
 const checkPort = check.integer(1, 65535);
+
+/** @internal */
+export const changeChecks: check.Checks<InstanceChanges> = {
+  weight: check.integer(0, 2 ** 32 - 1),
+  tags: check.arrayOf(check.text),
+  metadata: check.recordOf(check.text),
+  zone: check.text,
+  version: check.text,
+};
 
 /** @internal */
 export const registerChecks = {
@@ -49,24 +63,29 @@ export const registerChecks = {
   },
   port: checkPort,
   ttlMs: check.durationFrom(100),
-  weight: check.integer(0, 2 ** 32 - 1),
-  tags: check.arrayOf(check.text),
-  metadata: check.recordOf(check.text),
+  ...changeChecks,
   ports: check.recordOf(checkPort),
-  zone: check.text,
-  version: check.text,
   health: checkHealth,
   checkIntervalMs: check.durationFrom(1),
   shared: check.flag,
+  outlastOutages: check.flag,
 };
+
+/** @internal Omits the properties that are undefined. */
+export function describeChanges({ weight, tags, metadata, zone, version }: InstanceChanges): object {
+  const fields = {
+    weight, zone, version,
+    tags: tags && [...tags],
+    metadata: metadata && Object.entries(metadata).map(([key, value]) => ({ key, value })),
+  };
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
 
 /** @internal */
 export function describeInstance(options: RegisterOptions): object {
-  const { id, address, port, weight, zone, version, checkIntervalMs } = options;
+  const { id, address, port, checkIntervalMs } = options;
   return {
-    id, address, port, weight, zone, version,
-    tags: [...options.tags ?? []],
-    metadata: Object.entries(options.metadata ?? {}).map(([key, value]) => ({ key, value })),
+    id, address, port, ...describeChanges(options),
     ports: Object.entries(options.ports ?? {}).map(([name, number]) => ({ name, port: number })),
     check: checkIntervalMs === undefined ? undefined : { kind: "ttl", intervalMs: wholeMs(checkIntervalMs) },
   };

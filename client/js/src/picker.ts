@@ -1,55 +1,111 @@
-// Ref: docs/internals/client-protocol.md, "Picking an instance".
+// Ref: docs/internals/client-routing.md.
 import { now } from "./time.js";
 
 const FIRST_EXCLUSION_MS = 5000;
 const MAX_EXCLUSION_MS = 80_000;
-/** A failure within this time after an exclusion doubles the next exclusion. */
-const PROBATION_MS = 60_000;
+/** An exclusion that starts within this time after the previous exclusion lasts twice as long. */
+const PROBATION_MS = 30_000;
+const FAILURES_TO_EXCLUDE = 3;
+/** The retry budget is counted in requests, which keeps it an integer. */
+const REQUESTS_PER_RETRY = 5;
+const MAX_BUDGET = 50 * REQUESTS_PER_RETRY;
 
-interface Target {
+export type Outcome = "unreachable" | "failure" | "success";
+
+export interface Target {
   readonly id: string;
   readonly address: string;
   readonly port: number;
 }
 
-interface Candidate<T> {
+interface Entry<T> {
   readonly instance: T;
+  readonly nearness: number;
+  failures: number;
   exclusion: { readonly lengthMs: number; readonly until: number } | undefined;
 }
 
-/** Picks random instances in proportion to their weights, and avoids the instances that have failed. */
-export class Picker<T extends Target & { readonly weight: number }> {
-  #candidates = new Map<string, Candidate<T>>();
+/** The routing policy of one resolver: picks instances, excludes failing instances and limits retries. */
+export class Picker<T extends Target & { readonly weight: number; readonly zone: string }> {
+  readonly #near: string;
+  #entries = new Map<string, Entry<T>>();
+  #candidates: Entry<T>[] = [];
+  #budget = MAX_BUDGET;
 
-  update(instances: readonly T[]): void {
-    this.#candidates = new Map(instances.map((instance) =>
-      [instance.id, { instance, exclusion: this.#find(instance)?.exclusion }]));
+  constructor(near = "") {
+    this.#near = near;
   }
 
-  pick(): T | undefined {
+  update(instances: readonly T[]): void {
+    const all = instances.map((instance) => {
+      const { failures = 0, exclusion } = this.#find(instance) ?? {};
+      return { instance, nearness: nearness(instance.zone, this.#near), failures, exclusion };
+    });
+    this.#entries = new Map(all.map((entry) => [entry.instance.id, entry]));
+    this.#candidates = narrow(all, ({ instance }) => instance.weight > 0);
+  }
+
+  /** `tried` contains the IDs of the instances that the request has already tried. */
+  pick(tried: readonly string[] = []): T | undefined {
     const time = now();
-    const all = [...this.#candidates.values()];
-    const positive = all.filter(({ instance }) => instance.weight > 0);
-    const eligible = positive.length > 0 ? positive : all;
-    const included = eligible.filter(({ exclusion }) => !exclusion || exclusion.until <= time);
-    const choices = included.length > 0 ? included : eligible;
+    const untried = narrow(this.#candidates, ({ instance }) => !tried.includes(instance.id));
+    const included = narrow(untried, (entry) => !isExcluded(entry, time));
+    const nearest = included.reduce((max, entry) => Math.max(max, entry.nearness), 0);
+    const choices = included.filter((entry) => entry.nearness === nearest);
     let rest = Math.random() * choices.reduce((sum, { instance }) => sum + instance.weight, 0);
     const weighted = choices.find(({ instance }) => (rest -= instance.weight) < 0);
     return (weighted ?? choices[Math.floor(Math.random() * choices.length)])?.instance;
   }
 
-  failed(target: Target): void {
+  record(target: Target, outcome: Outcome): void {
     const time = now();
-    const candidate = this.#find(target);
-    const last = candidate?.exclusion;
-    if (!candidate || (last && time < last.until)) return;
+    const entry = this.#find(target);
+    if (!entry) return;
+    if (outcome === "success") entry.failures = 0;
+    if (outcome === "success" || isExcluded(entry, time)) return;
+    if (outcome === "failure") {
+      if (++entry.failures < FAILURES_TO_EXCLUDE) return;
+      const excluded = this.#candidates.filter((other) => other === entry || isExcluded(other, time));
+      if (2 * excluded.length > this.#candidates.length) return;
+    }
+    const last = entry.exclusion;
     const isRepeated = last && time < last.until + PROBATION_MS;
     const lengthMs = isRepeated ? Math.min(2 * last.lengthMs, MAX_EXCLUSION_MS) : FIRST_EXCLUSION_MS;
-    candidate.exclusion = { lengthMs, until: time + lengthMs };
+    entry.exclusion = { lengthMs, until: time + lengthMs };
   }
 
-  #find({ id, address, port }: Target): Candidate<T> | undefined {
-    const known = this.#candidates.get(id);
+  /** Adds a request's share to the retry budget. */
+  countRequest(): void {
+    this.#budget = Math.min(this.#budget + 1, MAX_BUDGET);
+  }
+
+  /** Takes one retry from the budget. Returns false if the budget is exhausted. */
+  takeRetry(): boolean {
+    if (this.#budget < REQUESTS_PER_RETRY) return false;
+    this.#budget -= REQUESTS_PER_RETRY;
+    return true;
+  }
+
+  #find({ id, address, port }: Target): Entry<T> | undefined {
+    const known = this.#entries.get(id);
     return known?.instance.address === address && known.instance.port === port ? known : undefined;
   }
+}
+
+function isExcluded({ exclusion }: Entry<unknown>, time: number): boolean {
+  return exclusion !== undefined && time < exclusion.until;
+}
+
+/** Returns the items that match, or all items if none matches. */
+function narrow<T>(items: T[], matches: (item: T) => boolean): T[] {
+  const matching = items.filter(matches);
+  return matching.length > 0 ? matching : items;
+}
+
+/** The length of the common prefix. An identical zone ranks above every other zone. */
+function nearness(zone: string, near: string): number {
+  if (near !== "" && zone === near) return Infinity;
+  let length = 0;
+  while (length < near.length && zone[length] === near[length]) length++;
+  return length;
 }

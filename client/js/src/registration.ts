@@ -2,11 +2,12 @@
 import type { Core } from "./core.js";
 import { hasCode, isOutage, messageOf, RejectedError } from "./errors.js";
 import {
-  checkHealth, describeInstance, type Health, registerChecks, type RegisterOptions,
+  changeChecks, checkHealth, describeChanges, describeInstance, type Health, type InstanceChanges,
+  registerChecks, type RegisterOptions,
 } from "./instance.js";
-import type { Lease } from "./lease.js";
+import { Lease } from "./lease.js";
 import { idempotent } from "./rpc.js";
-import { keepAlive, now } from "./time.js";
+import { Instant, keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
 import { type Limits, onAbort, pause, Scope, Semaphore } from "./waiting.js";
@@ -20,6 +21,8 @@ export interface HealthOptions extends CallOptions {
 type Write = "registry/register" | "registry/mark" | "registry/deregister";
 
 const DEFAULT_TTL_MS = 10_000;
+/** The ID of the ended lease with which a registration starts. No request may contain this ID. */
+const NO_LEASE = 0n;
 /** The errors with which a request finds the instance missing under its lease. */
 const MISSING = ["service_not_found", "instance_not_found", "not_holder", "lease_not_found"];
 /** The errors for a report that the cluster will never accept, for example because its note is too long. */
@@ -33,11 +36,16 @@ export class Registration implements AsyncDisposable {
   readonly #core: Core;
   readonly #scope: Scope;
   readonly #name: { service: string; id: string };
-  readonly #instance: object;
   /** Never false, because older members reject the field. */
   readonly #shared: true | undefined;
   /** Requests are sent one at a time, so that an older health cannot overwrite a newer one. */
   readonly #turn = new Semaphore(1);
+  /** The properties for the next registration. */
+  #instance: object;
+  /** The properties that the cluster has last accepted. It is undefined before the first registration. */
+  #accepted: object | undefined;
+  /** Set while the latest properties must be registered in the background. */
+  #isUpdatePending = false;
   #status: { health: Health; note?: string | undefined };
   /** Set while the latest health must be sent in the background. */
   #isReportPending = false;
@@ -51,7 +59,7 @@ export class Registration implements AsyncDisposable {
   #applied = 0;
   #removal: Promise<void> | undefined;
 
-  private constructor(core: Core, service: string, options: RegisterOptions, lease: Lease) {
+  private constructor(core: Core, service: string, options: RegisterOptions) {
     this.#core = core;
     this.#scope = new Scope(core.lifetime.closing);
     this.signal = this.#scope.signal;
@@ -59,7 +67,8 @@ export class Registration implements AsyncDisposable {
     this.#instance = describeInstance(options);
     this.#shared = options.shared ? true : undefined;
     this.#status = { health: options.health ?? "passing" };
-    this.#lease = lease;
+    this.#lease = new Lease(NO_LEASE, options.ttlMs ?? DEFAULT_TTL_MS, new Instant(), 0);
+    this.#lease.end();
     onAbort(this.signal, () => { core.lifetime.cleanUp(this.#removal = this.#remove()); });
   }
 
@@ -68,13 +77,17 @@ export class Registration implements AsyncDisposable {
       Promise<Registration> {
     check.nonEmptyText("the service name", service);
     for (const field of ["id", "address", "port"] as const) registerChecks[field](field, options[field]);
-    const lease = await core.leases.grant(options.ttlMs ?? DEFAULT_TTL_MS, limits);
-    const registration = new Registration(core, service, options, lease);
+    const registration = new Registration(core, service, options);
     try {
-      await registration.#inTurn(limits, () => registration.#register(limits));
+      if (!(options.outlastOutages && core.rpc.hasAwaitedOutage)) {
+        await registration.#inTurn(limits, () => registration.#registerWithLease(limits));
+      }
     } catch (error) {
-      registration.#scope.abort(error);
-      throw error;
+      if (!options.outlastOutages || !isOutage(error) || limits.signal.aborted) {
+        registration.#scope.abort(error);
+        throw error;
+      }
+      core.rpc.hasAwaitedOutage = true;
     }
     void registration.#maintain();
     return registration;
@@ -94,6 +107,38 @@ export class Registration implements AsyncDisposable {
           this.#lease.changed.wakeAll();
         } else if (this.#status === status && hasCode(error, ...MALFORMED)) {
           this.#status = previous;
+        }
+        throw error;
+      }
+    });
+  }
+
+  /**
+   * Changes the given properties, and keeps the others. `tags` and `metadata` are replaced completely.
+   * After a timeout or an abort, the change is sent in the background. A rejected change is discarded.
+   */
+  update(changes: InstanceChanges, options: CallOptions = {}): Promise<void> {
+    return this.#core.run(options, {}, async (limits) => {
+      check.fields("the changes", changes, changeChecks);
+      const fields = describeChanges(changes);
+      const apply = (): object => this.#instance = { ...this.#instance, ...fields };
+      let next: object | undefined;
+      try {
+        // The change is applied in its turn, so that an invalid change cannot fail an earlier request.
+        await this.#inTurn(limits, () => {
+          const previous = this.#instance;
+          next = apply();
+          return this.#registerWithLease(limits).catch((error: unknown) => {
+            const isRejected = !isOutage(error) && !limits.signal.aborted;
+            if (isRejected && this.#instance === next) this.#instance = previous;
+            throw error;
+          });
+        });
+      } catch (error) {
+        if (isOutage(error) || limits.signal.aborted) {
+          if (!next) apply();
+          this.#isUpdatePending = true;
+          this.#lease.changed.wakeAll();
         }
         throw error;
       }
@@ -153,32 +198,37 @@ export class Registration implements AsyncDisposable {
   async #report(limits: Limits): Promise<void> {
     const status = this.#status;
     try {
-      await this.#send("registry/mark", { ...this.#name, ...status, lease: this.#lease.id }, limits);
+      if (!this.#accepted) await this.#registerWithLease(limits);
+      else await this.#send("registry/mark", { ...this.#name, ...status, lease: this.#lease.id }, limits);
     } catch (error) {
       if (!hasCode(error, ...MISSING)) throw error;
       if (hasCode(error, "lease_not_found")) this.#lease.end();
       this.#logLoss();
-      await this.#registerAgain(limits);
+      await this.#registerWithLease(limits);
     }
     if (status === this.#status) this.#isReportPending = false;
   }
 
   async #register(limits: Limits): Promise<void> {
-    const instance = { ...this.#instance, ...this.#status, lease: this.#lease.id };
+    const properties = this.#instance;
+    const instance = { ...properties, ...this.#status, lease: this.#lease.id };
     const { service } = this.#name;
     const request = { service, instance, shared: this.#shared, registeredAt: this.#registeredAt };
     this.#registeredAt = BigInt((await this.#send("registry/register", request, limits)).revision);
     this.#isLost = false;
+    this.#accepted = properties;
+    if (properties === this.#instance) this.#isUpdatePending = false;
   }
 
   #logLoss(): void {
-    if (this.#isLost) return;
+    if (this.#isLost || !this.#accepted) return;
     this.#isLost = true;
     const reason = String(this.#lease.ended.reason ?? "it was removed or replaced");
     this.#core.config.warn(`lost the registration of ${this.#describe()}: ${reason}`);
   }
 
-  async #registerAgain(limits: Limits): Promise<void> {
+  /** Registers the instance, and first replaces a lease that has ended. */
+  async #registerWithLease(limits: Limits): Promise<void> {
     for (;;) {
       if (this.#lease.ended.aborted) {
         this.#lease = await this.#core.leases.grant(this.#lease.ttlMs, limits);
@@ -209,7 +259,7 @@ export class Registration implements AsyncDisposable {
   /** What the renewals show. After a restore, the cluster can have an older registration or health. */
   #clusterState(): "current" | "outdated" | "missing" {
     const { ended, lastRenewal } = this.#lease;
-    if (ended.aborted) return "missing";
+    if (ended.aborted || !this.#accepted) return "missing";
     if (!lastRenewal || lastRenewal.sent.monotonic <= this.#answeredAt) return "current";
     if (lastRenewal.instances === 0) return "missing";
     // After an upgrade, the lease needs a number, because only a number can reveal a later restore.
@@ -220,14 +270,19 @@ export class Registration implements AsyncDisposable {
   /** Checks the state again, because setHealth() may have done the work during the wait for the turn. */
   async #repair(limits: Limits): Promise<void> {
     const status = this.#status;
+    const properties = this.#instance;
     try {
       if (this.#clusterState() === "missing") this.#logLoss();
-      if (this.#clusterState() !== "current") await this.#registerAgain(limits);
+      if (this.#clusterState() !== "current" || this.#isUpdatePending) await this.#registerWithLease(limits);
       if (this.#isReportPending) await this.#report(limits);
     } catch (error) {
       // A replaced instance sends its health when it registers again.
       if (status === this.#status && hasCode(error, "not_holder", ...MALFORMED)) {
         this.#isReportPending = false;
+      }
+      if (properties === this.#instance && hasCode(error, "not_holder", ...MALFORMED)) {
+        this.#isUpdatePending = false;
+        if (hasCode(error, ...MALFORMED)) this.#instance = this.#accepted ?? properties;
       }
       throw error;
     }
@@ -238,11 +293,13 @@ export class Registration implements AsyncDisposable {
     const log = (error: unknown): void => {
       if (this.signal.aborted || isOutage(error) || messageOf(error) === logged) return;
       logged = messageOf(error);
-      const action = this.#isLost ? "be registered again" : "report its health";
-      this.#core.config.warn(`${this.#describe()} could not ${action}: ${logged}`);
+      const action = this.#isLost ? "be registered again" : "report its health or properties";
+      this.#core.config.warn(this.#accepted
+        ? `${this.#describe()} could not ${action}: ${logged}`
+        : `lost the registration of ${this.#describe()}: ${logged}`);
     };
     for (let failures = 0; !this.signal.aborted;) {
-      if (this.#clusterState() !== "current" || this.#isReportPending) {
+      if (this.#clusterState() !== "current" || this.#isReportPending || this.#isUpdatePending) {
         const limits = { ...this.#core.limits(this.signal), neverPauses: true };
         await this.#inTurn(limits, () => this.#repair(limits)).then(() => { failures = 0; }, log);
         await this.#core.rpc.backOff(++failures, this.signal);
@@ -256,6 +313,7 @@ export class Registration implements AsyncDisposable {
   /** The instance leaves before its lease, because resolvers keep using an instance whose lease was lost. */
   async #remove(): Promise<void> {
     const { rpc, leases, lifetime } = this.#core;
+    if (this.#lease.id === NO_LEASE) return;
     const limits = this.#core.limits(lifetime.stopped);
     try {
       await this.#turn.run(limits, rpc.timedOut, () =>

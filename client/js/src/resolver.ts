@@ -12,7 +12,7 @@ import { Subscription } from "./subscription.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
-import { ignore, type Limits, pause, Scope } from "./waiting.js";
+import { ignore, type Limits, pause, Scope, succeeds } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 /** An instance of a service. */
@@ -34,6 +34,8 @@ type OnChange = (instances: readonly Instance[]) => unknown;
 export interface ResolverOptions extends CallOptions {
   /** Selects the instances that have all of these tags. */
   tags?: readonly string[] | undefined;
+  /** The caller's zone. pick() prefers the instances in the nearest zone. */
+  near?: string | undefined;
   /**
    * Receives the first list and each different list, regardless of reported failures. If it returns a
    * promise, the next call waits for the promise and receives the newest list. Errors are logged.
@@ -44,8 +46,9 @@ export interface ResolverOptions extends CallOptions {
 }
 
 /** @internal */
-export const resolverChecks =
-  { tags: check.arrayOf(check.text), onChange: check.callback, cacheFile: check.nonEmptyText };
+export const resolverChecks = {
+  tags: check.arrayOf(check.text), near: check.text, onChange: check.callback, cacheFile: check.nonEmptyText,
+};
 
 /** The search for a stale list starts early, because it may have to try several hung members. */
 const STALE_READ_DELAY_MS = 200;
@@ -96,6 +99,10 @@ function batchesOf(service: string, linearizable: boolean,
 
 /** A list of the instances that should receive traffic. It stays current, and is kept during an outage. */
 export class Resolver implements Disposable {
+  /** @internal */
+  readonly picker: Picker<Instance>;
+
+  readonly #warn: (message: string) => void;
   readonly #service: string;
   readonly #tags: readonly string[];
   readonly #onChange: Listener<readonly Instance[]> | undefined;
@@ -106,12 +113,14 @@ export class Resolver implements Disposable {
   /** The instances that may be used if their leases turn out to have expired together. */
   #fallback = new Map<string, wire.Instance>();
   #instances: readonly Instance[] = [];
-  readonly #picker = new Picker<Instance>();
+  #isLastKnown = false;
   /** True once a linearizable list has arrived. */
   #hasCurrentList = false;
 
-  private constructor(core: Core, service: string, { tags, onChange, cacheFile }: ResolverOptions) {
+  private constructor(core: Core, service: string, { tags, near, onChange, cacheFile }: ResolverOptions) {
     const { signal } = this.#scope = new Scope(core.lifetime.closing);
+    this.picker = new Picker(near);
+    this.#warn = core.config.warn;
     this.#service = service;
     this.#tags = [...new Set(tags)].sort();
     this.#subscription = new Subscription(core.streams);
@@ -133,7 +142,7 @@ export class Resolver implements Disposable {
       await resolver.#start(core, first, limits);
     } catch (error) {
       resolver.close();
-      await resolver.#cache?.deleteIfDenied(error, { isStart: true });
+      await resolver.#cache?.deleteIfDenied(error);
       throw error;
     }
     core.supervise(`watching the service ${service}`, resolver.#scope.signal, () => {
@@ -159,9 +168,14 @@ export class Resolver implements Disposable {
     return !this.#subscription.isLive;
   }
 
+  /** True while the leases of all instances have expired, and the list contains the last known instances. */
+  get lastKnown(): boolean {
+    return this.#isLastKnown;
+  }
+
   /** Returns a random instance in proportion to the weights, or undefined if no instance is available. */
   pick(): Instance | undefined {
-    return this.#picker.pick();
+    return this.picker.pick();
   }
 
   /**
@@ -170,7 +184,7 @@ export class Resolver implements Disposable {
    */
   reportFailure(instance: Instance): void {
     check.expecting("an instance from pick()", check.isObject)("the argument of reportFailure", instance);
-    this.#picker.failed(instance);
+    this.picker.record(instance, "unreachable");
   }
 
   /** Stops the updates. The last list stays available. */
@@ -190,6 +204,8 @@ export class Resolver implements Disposable {
   /** Waits for the first linearizable list. Falls back to the cache file, and then to any member's list. */
   async #start(core: Core, first: Promise<void>, limits: Limits): Promise<void> {
     const { rpc } = core;
+    // An empty file does not end the wait, because a member without a leader may list instances.
+    if (rpc.hasAwaitedOutage && await succeeds(this.#startFromCache(rpc.timedOut(), true))) return;
     const opening = new Scope(limits.signal);
     const untilAborted = { ...limits, deadline: Infinity };
     let staleList: wire.InstanceChange[] | undefined;
@@ -207,16 +223,17 @@ export class Resolver implements Disposable {
     try {
       const loading = this.#startFromCache(rpc.timedOut(), staleList !== undefined);
       await rpc.within(Promise.race([first, loading]), untilAborted);
+      if (!this.#hasCurrentList) rpc.hasAwaitedOutage = true;
     } catch (error) {
       if (!staleList || !hasCode(error, "unavailable")) throw error;
       if (!this.#hasCurrentList) this.#apply(staleList, new Set());
     }
   }
 
-  async #startFromCache(cause: RejectedError, hasStaleList: boolean): Promise<void> {
+  async #startFromCache(cause: RejectedError, needsInstances: boolean): Promise<void> {
     if (!this.#cache) throw cause;
     await this.#cache.load(cause, (instances, currentAt) => {
-      if (this.#hasCurrentList || (hasStaleList && instances.length === 0)) {
+      if (this.#hasCurrentList || (needsInstances && instances.length === 0)) {
         throw new Error("a member's list takes precedence");
       }
       this.#apply(instances.map((instance) => ({ instance, removed: false })), new Set());
@@ -270,8 +287,18 @@ export class Resolver implements Disposable {
       this.#routable.size > 0 || (lost.has(one.id) && !one.strictHealth);
     const data = [...this.#fallback.values()].filter(usable);
     this.#instances = Object.freeze(data.map(toInstance));
-    this.#picker.update(this.#instances);
+    this.picker.update(this.#instances);
+    this.#setLastKnown(this.#routable.size === 0 && data.length > 0);
     this.#onChange?.update(this.#instances);
     if (this.#hasCurrentList) this.#cache?.store(() => ({ data, ageMs: this.ageMs }));
+  }
+
+  #setLastKnown(isLastKnown: boolean): void {
+    if (isLastKnown === this.#isLastKnown) return;
+    this.#isLastKnown = isLastKnown;
+    const subject = `the last known instances of service ${this.#service}`;
+    this.#warn(isLastKnown
+      ? `using ${subject} (${this.#instances.length}), because the leases of all instances have expired`
+      : `stopped using ${subject}`);
   }
 }

@@ -63,6 +63,8 @@ export class Rpc {
   onContact = ignore;
   /** Runs after the first success that follows a failure. */
   onRecovery = ignore;
+  /** True from the time a start has given up waiting for the cluster until the outage ends. */
+  hasAwaitedOutage = false;
 
   readonly #stopped: AbortSignal;
   readonly #auth: Auth;
@@ -303,6 +305,7 @@ export class Rpc {
   /** Records that the route leads to a member with a leader. The SDK sends no serializable reads. */
   #succeeded(route: Route): void {
     this.#lastProblem = undefined;
+    this.hasAwaitedOutage = false;
     this.members.succeeded(route);
     if (this.isFailing) {
       this.#outage.reachedLeader();

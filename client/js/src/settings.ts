@@ -11,7 +11,7 @@ import { Subscription } from "./subscription.js";
 import { Instant } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
-import { type Limits, Scope } from "./waiting.js";
+import { type Limits, Scope, succeeds } from "./waiting.js";
 import { type Change, keyChanges, type Position } from "./watch.js";
 import { type Int64, type KeyValue, range } from "./wire.js";
 
@@ -101,7 +101,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
       await core.rpc.within(settings.#start(limits), { ...limits, deadline: Infinity });
     } catch (error) {
       settings.close();
-      await settings.#cache?.deleteIfDenied(error, { isStart: true });
+      await settings.#cache?.deleteIfDenied(error);
       throw error;
     }
     core.supervise(`following "${prefix}"`, settings.#scope.signal, () =>
@@ -156,11 +156,15 @@ export class Settings<T = unknown> extends Values implements Disposable {
   }
 
   async #start(limits: Limits): Promise<void> {
+    const { rpc } = this.#core;
+    if (rpc.hasAwaitedOutage && await succeeds(this.#startFromCache(rpc.timedOut()))) return;
     try {
       await this.#read(limits);
     } catch (error) {
       if (!hasCode(error, "unavailable")) throw error;
-      return this.#startFromCache(error as RejectedError);
+      await this.#startFromCache(error as RejectedError);
+      rpc.hasAwaitedOutage = true;
+      return;
     }
     if (this.#isKept) return;
     await this.#publishIfValid(this.#latest);

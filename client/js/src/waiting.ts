@@ -71,6 +71,11 @@ export async function settles(promise: Promise<unknown>, limits: Partial<Limits>
   }
 }
 
+/** Returns true if the promise is fulfilled, and false if it is rejected. */
+export function succeeds(promise: Promise<unknown>): Promise<boolean> {
+  return promise.then(() => true, () => false);
+}
+
 /** Runs a function that may throw or reject. Never rejects. */
 export async function outcomeOf<T>(task: () => T | Promise<T>): Promise<PromiseSettledResult<T>> {
   try {

@@ -1,4 +1,5 @@
 // The conformance adapter of the TypeScript SDK. ../README.md specifies the protocol.
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, ClientClosedError, LockLostError, RejectedError, UnknownOutcomeError } from "holdfast";
@@ -245,24 +246,28 @@ const operations = {
     forward(id, await client.observe(name), (leader) => ({ event: "leader", value: leader?.value ?? null }));
   },
 
-  async register({ id, service, instance, address, port, ttl_ms, weight, check_ms, shared }) {
-    const options = { id: instance, address, port, ttlMs: ttl_ms, weight, checkIntervalMs: check_ms, shared };
-    handles.set(id, await client.register(service, options));
+  async register({ id, service, instance, address, port, ttl_ms, weight, check_ms, shared, zone, ...rest }) {
+    handles.set(id, await client.register(service, {
+      id: instance, address, port, ttlMs: ttl_ms, weight, checkIntervalMs: check_ms, shared, zone,
+      outlastOutages: rest.outlast_outages,
+    }));
   },
+
+  update: ({ handle, weight, metadata }) => handles.get(handle).update({ weight, metadata }),
 
   set_health: ({ handle, health }) => handles.get(handle).setHealth(health),
 
   drain: ({ handle, wait_ms }) => handles.get(handle).drain(wait_ms),
 
-  async resolver({ id, service, tags, cache_file, listen }) {
+  async resolver({ id, service, tags, cache_file, listen, near }) {
     const report = (list) => emit({ handle: id, event: "instances", ids: list.map((one) => one.id).sort() });
     const onChange = listen ? report : undefined;
-    handles.set(id, await client.resolver(service, { tags, onChange, cacheFile: cache_file }));
+    handles.set(id, await client.resolver(service, { tags, near, onChange, cacheFile: cache_file }));
   },
 
   is_stale({ handle }) {
-    const { stale, ageMs } = handles.get(handle);
-    return { stale, age_ms: Math.round(ageMs) };
+    const { stale, ageMs, lastKnown } = handles.get(handle);
+    return { stale, age_ms: Math.round(ageMs), last_known: lastKnown };
   },
 
   pick({ handle, failing = [] }) {
@@ -270,6 +275,21 @@ const operations = {
     const instance = resolver.pick();
     if (failing.includes(instance?.id)) resolver.reportFailure(instance);
     return { instance: instance?.id ?? null, address: instance?.address, port: instance?.port };
+  },
+
+  caller({ id, ca, require_service_name: requireServiceName }) {
+    const secureContext = ca && { ca: readFileSync(ca) };
+    handles.set(id, client.createFetch({ secureContext, requireServiceName }));
+  },
+
+  async call({ handle, url, method, timeout_ms, body, headers }) {
+    try {
+      const signal = AbortSignal.timeout(timeout_ms);
+      const response = await handles.get(handle)(url, { method, body, headers, signal });
+      return { status: response.status, body: await response.text() };
+    } catch (error) {
+      return { status: 0, body: String(error.cause ?? error) };
+    }
   },
 };
 

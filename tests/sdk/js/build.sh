@@ -19,7 +19,7 @@ mkdir package app
 ln -s ../tools/node_modules package/node_modules
 (cd package && npm pack)
 
-cp "$root"/tests/sdk/js/*.mjs "$root/examples/orders/orders.mjs" app
+cp "$root"/tests/sdk/js/*.mjs "$root/tests/sdk/routing_cases.json" "$root/examples/orders/orders.mjs" app
 echo '{"private": true}' > app/package.json
 cd app
 npm install --offline --no-audit --no-fund ../package/holdfast-*.tgz

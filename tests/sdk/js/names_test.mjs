@@ -4,6 +4,7 @@ import dns from "node:dns";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
+import { createRequire } from "node:module";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { it } from "node:test";
@@ -29,6 +30,15 @@ describeWithMember("names", (member) => {
   it("a name is resolved again after a failure, and each address is tried", async (test) => {
     mockDns(test, (count) => (count === 1 ? ["::1"] : ["::1", "127.0.0.1"]));
     assert.equal(await connect(test, named(member.endpoint)).get("missing"), undefined);
+  });
+
+  it("a URL without a port has the port of its scheme", () => {
+    const { parseAddress } = createRequire(import.meta.url)("./node_modules/holdfast/dist/endpoint.js");
+    assert.deepEqual(["HTTPS://my_host/", "http://[::1]", "https://my_host:1"].map(parseAddress),
+      [{ host: "my_host", port: 443 }, { host: "::1", port: 80 }, { host: "my_host", port: 1 }]);
+    for (const endpoint of ["my_host", "https://", "https://my_host:", "https://my_host:0"]) {
+      assert.throws(() => parseAddress(endpoint), /is not HOST:PORT/);
+    }
   });
 
   it("the last addresses are used during a DNS outage", async (test) => {

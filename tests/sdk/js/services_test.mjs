@@ -1,10 +1,14 @@
-// Shared registrations under node:cluster, and the exclusion of failing instances.
+// Shared registrations under node:cluster, and changes of a running registration.
 import assert from "node:assert/strict";
 import cluster from "node:cluster";
 import { once } from "node:events";
+import { request as httpRequest } from "node:http";
 import { join } from "node:path";
 import { it } from "node:test";
-import { APP, describeWithMember, LONG_TTL_MS, until } from "./fixtures.mjs";
+import { Client } from "holdfast";
+import { APP, describeWithMember, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
+
+const INSTANCE = { id: "one", address: "127.0.0.1", port: 8081, ttlMs: LONG_TTL_MS };
 
 describeWithMember("services", (member) => {
   it("the workers of node:cluster share an instance until the last worker leaves", async (test) => {
@@ -36,35 +40,45 @@ describeWithMember("services", (member) => {
     assert.deepEqual(await listed(), []);
   });
 
-  it("an exclusion doubles up to 80 s, and ends when the instance moves", async (test) => {
+  it("an invalid update does not affect the updates around it", async (test) => {
     const client = member.connect(test);
-    const register = (id, port) =>
-      client.register("picked", { id, address: "127.0.0.1", port, ttlMs: LONG_TTL_MS });
-    await register("a", 8081);
-    await register("b", 8082);
-    const resolver = await client.resolver("picked");
-    const [a, b] = resolver.instances;
-    const picked = () => [...new Set(Array.from({ length: 64 }, () => resolver.pick().id))].sort().join();
+    const registration = await client.register("updated", { ...INSTANCE, tags: ["old"], version: "1" });
+    const changes = [{ weight: 3 }, { weight: 4, metadata: { "": "no key" } }, { tags: [], zone: "eu" }];
+    const results = await Promise.allSettled(changes.map((change) => registration.update(change)));
+    assert.deepEqual(results.map(({ status }) => status), ["fulfilled", "rejected", "fulfilled"]);
+    const [{ weight, tags, zone, version }] = (await client.resolver("updated")).instances;
+    assert.deepEqual([weight, tags, zone, version], [3, [], "eu", "1"]);
+    await assert.rejects(registration.update({ port: 1 }), /unknown field "port"/);
+  });
 
-    let time = Math.ceil(performance.now());
-    const clock = test.mock.method(performance, "now", () => time);
-    for (const [healthyS, excludedS] of [[0, 5], [0, 10], [0, 20], [0, 40], [0, 80], [0, 80], [60, 5]]) {
-      time += healthyS * 1000;
-      resolver.reportFailure(a);
-      time += excludedS * 1000 - 1;
-      resolver.reportFailure(a);
-      assert.equal(picked(), "b");
-      time += 1;
-      assert.equal(picked(), "a,b");
+  it("changes during an outage reach the cluster afterward", async (test) => {
+    let isDown = true;
+    const endpoint = await serve(test, (request, response) => {
+      if (isDown) return response.destroy();
+      const { method, headers, url } = request;
+      request.pipe(httpRequest(`http://${member.endpoint}${url}`, { method, headers }, (reply) =>
+        reply.pipe(response.writeHead(reply.statusCode, reply.headers))));
+    });
+    const warnings = [];
+    const logger = { warn: (line) => warnings.push(line) };
+    const client = new Client({ endpoints: endpoint, discover: false, logger });
+    const resolver = await member.connect(test).resolver("outage");
+    const brief = { timeoutMs: 200 };
+    const register = (service, options) =>
+      client.register(service, { ...INSTANCE, outlastOutages: true, ...brief, ...options });
+    const registration = await register("outage");
+    await register("rejected", { metadata: { "": "no key" } });
+    await assert.rejects(registration.setHealth("warning", brief));
+    for (const weight of [2, 3]) {
+      isDown = true;
+      await assert.rejects(registration.update({ weight }, brief));
+      isDown = false;
+      await until(() => resolver.pick()?.weight === weight, "the update arrives");
+      assert.equal(resolver.pick().health, "warning");
     }
-    resolver.reportFailure(a);
-    resolver.reportFailure(b);
-    assert.equal(picked(), "a,b");
-    clock.mock.restore();
-
-    await register("a", 8083);
-    await until(() => resolver.instances.some(({ port }) => port === 8083), "the instance moves");
-    resolver.reportFailure(a);
-    assert.equal(picked(), "a");
+    const losses = () => warnings.filter((line) => line.includes("lost the registration"));
+    await until(() => losses().length > 0, "the rejection is logged");
+    assert.match(losses().join("\n"), /^[^\n]*of service rejected[^\n]*$/);
+    await client.close();
   });
 });

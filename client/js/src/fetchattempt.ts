@@ -1,0 +1,148 @@
+// One attempt of a call by name. Ref: docs/internals/client-routing.md, "Excluding an instance".
+import * as http from "node:http";
+import * as https from "node:https";
+import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
+
+import { toResponse } from "./fetchresponse.js";
+import type { Outcome, Target } from "./picker.js";
+import { after } from "./time.js";
+import { ignore, onAbort } from "./waiting.js";
+
+/** These limits are those of Node's fetch(). */
+const CONNECT_TIMEOUT_MS = 10_000;
+const SILENCE_TIMEOUT_MS = 300_000;
+const UNSUPPORTED_HEADERS = ["expect", "keep-alive", "transfer-encoding", "upgrade"];
+/** No instance causes these errors. */
+const LOCAL_ERRORS = ["EMFILE", "ENFILE"];
+
+/** The application's request, or the request that follows a redirect. */
+export interface Outgoing {
+  /** The original request. Its signal follows the caller's signal only while the request is referenced. */
+  readonly request: Request;
+  readonly url: URL;
+  readonly method: string;
+  readonly headers: Headers;
+  readonly body: Buffer | ReadableStream<Uint8Array> | null;
+}
+
+export interface Destination {
+  /** NAME.service.holdfast */
+  readonly name: string;
+  readonly requireServiceName: boolean;
+  readonly httpAgent: http.Agent;
+  readonly httpsAgent: https.Agent;
+}
+
+type Stage = "connecting" | "handshake" | "sent";
+
+/** The instance has failed before it sent a response header. */
+export class AttemptFailure extends Error {
+  constructor(readonly stage: Stage, cause: Error) {
+    super(cause.message, { cause });
+  }
+}
+
+/** Resolves when the response header has arrived. Calls `record` at most once, possibly later. */
+export function send(outgoing: Outgoing, destination: Destination, instance: Target,
+  record: (outcome: Outcome) => void): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const { body } = outgoing;
+    const request = open(outgoing, destination, instance);
+    let stage: Stage = "connecting";
+    let hasResponse = false;
+    let isSettled = false;
+    const fail = (error: unknown, outcome?: Outcome): void => {
+      if (!isSettled && outcome) record(outcome);
+      isSettled = true;
+      stopWaiting();
+      reject(error as Error);
+      request.destroy();
+    };
+    const failInStage = (error: NodeJS.ErrnoException): void => {
+      if (hasResponse) return; // The response's body reports the error.
+      if (LOCAL_ERRORS.includes(error.code ?? "")) fail(error);
+      else fail(new AttemptFailure(stage, error), stage === "connecting" ? "unreachable" : "failure");
+    };
+    const cancelTimer = after(CONNECT_TIMEOUT_MS, () => failInStage(new Error("connecting timed out")));
+    const unlink = onAbort(outgoing.request.signal, () => fail(outgoing.request.signal.reason, "failure"));
+    const stopWaiting = (): void => {
+      cancelTimer();
+      unlink();
+    };
+    const connected = (): void => {
+      stage = "sent";
+      cancelTimer();
+      // A stream is not read earlier, so that it can still be sent to another instance.
+      if (body && !Buffer.isBuffer(body)) upload(body, request).catch(fail);
+    };
+    request.on("error", failInStage).on("close", () => failInStage(new Error("the connection was closed")));
+    request.on("timeout", () => failInStage(new Error("the response timed out")));
+    request.on("socket", (socket) => {
+      if (request.reusedSocket) connected();
+      else if (outgoing.url.protocol === "http:") socket.once("connect", connected);
+      else socket.once("connect", () => stage = "handshake").once("secureConnect", connected);
+    });
+    request.on("response", (message) => {
+      hasResponse = isSettled = true;
+      stopWaiting();
+      try {
+        resolve(toResponse(message, outgoing, record));
+      } catch (error) {
+        record("failure");
+        fail(error);
+      }
+    });
+    if (!body || Buffer.isBuffer(body)) request.end(body ?? undefined);
+  });
+}
+
+function open(outgoing: Outgoing, destination: Destination, { address, port }: Target): http.ClientRequest {
+  const { url, method } = outgoing;
+  const { name, requireServiceName } = destination;
+  const host = address.replace(/^\[(.*)\]$/, "$1");
+  const path = url.pathname + url.search;
+  const options = { host, port, method, path, headers: headersOf(outgoing), timeout: SILENCE_TIMEOUT_MS };
+  if (url.protocol === "http:") return http.request({ ...options, agent: destination.httpAgent });
+  return https.request({
+    ...options,
+    agent: destination.httpsAgent,
+    servername: requireServiceName || isIP(host) ? name : host.replace(/\.$/, ""),
+    checkServerIdentity(_, certificate) {
+      const mismatch = checkServerIdentity(name, certificate);
+      return requireServiceName || checkServerIdentity(host, certificate) ? mismatch : undefined;
+    },
+  });
+}
+
+function headersOf({ url, headers, body }: Outgoing): http.OutgoingHttpHeaders {
+  const unsupported = UNSUPPORTED_HEADERS.find((name) => headers.has(name));
+  if (unsupported) throw new Error(`fetch does not support the header ${unsupported}`);
+  const isStream = body && !Buffer.isBuffer(body);
+  const length = headers.get("content-length");
+  if (!isStream && length !== null && Number(length) !== (body?.length ?? 0)) {
+    throw new Error("the header content-length does not match the request's body");
+  }
+  const encodings = url.protocol === "https:" ? "br, gzip, deflate" : "gzip, deflate";
+  return {
+    host: url.host,
+    accept: "*/*",
+    "accept-encoding": headers.has("range") ? "identity" : encodings,
+    "user-agent": "node",
+    ...Object.fromEntries([...headers].filter(([name]) => name !== "host")),
+    ...Buffer.isBuffer(body) && { "content-length": body.length },
+    ...isStream && length === null && { "transfer-encoding": "chunked" },
+  };
+}
+
+/** Rejects only for a fault of the stream. The request reports the errors of the connection. */
+async function upload(body: ReadableStream<Uint8Array>, request: http.ClientRequest): Promise<void> {
+  const reader = body.getReader();
+  request.once("close", () => { reader.cancel().catch(ignore); });
+  Object.assign(request, { strictContentLength: true }).flushHeaders();
+  for (let chunk; !(chunk = await reader.read()).done;) {
+    const { value } = chunk;
+    await new Promise((resolve) => request.write(value, resolve));
+  }
+  if (!request.destroyed) request.end();
+}

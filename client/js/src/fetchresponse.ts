@@ -1,0 +1,101 @@
+// Converts a response of node:http to the Response that fetch() would return.
+import type { IncomingMessage } from "node:http";
+import { pipeline, type Readable, type Transform } from "node:stream";
+import * as zlib from "node:zlib";
+
+import type { Outcome } from "./picker.js";
+import { ignore, onAbort } from "./waiting.js";
+
+const STATUSES_WITHOUT_BODY = [204, 205, 304];
+/** A body of up to this size frees its connection even if the application never reads the body. */
+const BUFFER_BYTES = 64 * 1024;
+const MAX_ENCODINGS = 5;
+
+// Like fetch(), the decoders accept a body that is empty or lacks its trailer.
+const gunzip = (): Transform => zlib.createUnzip({ finishFlush: zlib.constants.Z_SYNC_FLUSH });
+const DECODERS = new Map([
+  ["gzip", gunzip],
+  ["x-gzip", gunzip],
+  ["deflate", gunzip],
+  ["br", () => zlib.createBrotliDecompress({ finishFlush: zlib.constants.BROTLI_OPERATION_FLUSH })],
+]);
+
+/** Calls `record` once: immediately for a server error, and otherwise when the body ends. */
+export function toResponse(message: IncomingMessage,
+  { request, url, method }: { request: Request; url: URL; method: string },
+  record: (outcome: Outcome) => void): Response {
+  const { statusCode: status = 0, statusMessage: statusText = "" } = message;
+  if (status < 200) throw new Error(`the response has the unexpected status ${status}`);
+  const headers = new Headers();
+  for (const [name, values = []] of Object.entries(message.headersDistinct)) {
+    for (const value of values) headers.append(name, value);
+  }
+  let body = null;
+  if (method === "HEAD" || STATUSES_WITHOUT_BODY.includes(status)) message.on("error", ignore).resume();
+  else body = toStream(message, decode(message), request, status >= 500 ? ignore : record);
+  if (status >= 500 || !body) record(status >= 500 ? "failure" : "success");
+  // The constructor rejects some status lines that fetch() accepts.
+  return withProperties(new Response(body, { status: Math.min(status, 599), headers }),
+    { status, statusText, type: "basic", url: url.href.replace(/#.*/, "") });
+}
+
+/** Sets read-only properties, also on each clone. */
+export function withProperties(response: Response, properties: Partial<Response>): Response {
+  const cloneOriginal = response.clone.bind(response);
+  const clone = (): Response => withProperties(cloneOriginal(), properties);
+  for (const [name, value] of Object.entries({ ...properties, clone })) {
+    Object.defineProperty(response, name, { value, configurable: true });
+  }
+  return response;
+}
+
+/** A body with an unknown encoding stays encoded. */
+function decode(message: IncomingMessage): Readable {
+  const encodings = message.headers["content-encoding"]?.toLowerCase().split(",").reverse() ?? [];
+  if (encodings.length > MAX_ENCODINGS) throw new Error("the response has too many content encodings");
+  const decoders = encodings.flatMap((encoding) => DECODERS.get(encoding.trim()) ?? []);
+  if (decoders.length < encodings.length) return message;
+  return decoders.reduce<Readable>((source, create) => pipeline(source, create(), ignore), message);
+}
+
+function toStream(message: IncomingMessage, source: Readable, request: Request,
+  record: (outcome: Outcome) => void): ReadableStream<Uint8Array> {
+  let isOpen = true;
+  let unlink = ignore;
+  const finish = (outcome: Outcome, report = ignore): void => {
+    if (!isOpen) return;
+    isOpen = false;
+    unlink();
+    record(outcome);
+    report();
+    source.destroy();
+    message.destroy(); // The connection of a complete message stays in the pool.
+  };
+  return new ReadableStream({
+    type: "bytes",
+    start(controller) {
+      const fail = (outcome: Outcome, error: unknown): void => finish(outcome, () => controller.error(error));
+      const broken = (outcome: Outcome, cause: Error): void =>
+        fail(outcome, new TypeError("terminated", { cause }));
+      // A timeout is not the instance's fault while the application leaves the body unread.
+      const timedOut = (): Outcome => source.isPaused() ? "success" : "failure";
+      source.on("data", (chunk: Buffer) => {
+        if (!isOpen) return;
+        controller.enqueue(new Uint8Array(chunk)); // The stream takes ownership, so it needs a copy.
+        if ((controller.desiredSize ?? 0) <= 0) source.pause();
+      });
+      source.on("end", () => finish("success", () => {
+        controller.close();
+        (controller.byobRequest as { respond(bytes: number): void } | null | undefined)?.respond(0);
+      }));
+      source.on("error", (error) => broken("failure", error));
+      message.on("timeout", () => broken(timedOut(), new Error("the response timed out")));
+      unlink = onAbort(request.signal, () => {
+        const reason = request.signal.reason as Error | null;
+        fail(reason?.name === "TimeoutError" ? timedOut() : "success", reason);
+      });
+    },
+    pull() { source.resume(); },
+    cancel() { finish("success"); },
+  }, { highWaterMark: BUFFER_BYTES });
+}

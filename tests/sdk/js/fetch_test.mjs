@@ -1,0 +1,208 @@
+// The parts of createFetch() that calls_test.py does not cover.
+import assert from "node:assert/strict";
+import dns from "node:dns";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { it } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
+import { describeWithMember, LONG_TTL_MS, run, serve, temporaryDirectory, until } from "./fixtures.mjs";
+
+const LARGE = "0123456789".repeat(100_000);
+const ENCODED = {
+  gzip: gzipSync(LARGE), deflate: deflateSync(LARGE), br: brotliCompressSync("small"),
+  "deflate,gzip": gzipSync(deflateSync("twice")), unknown: "plain", "x-gzip": "damaged",
+};
+
+function streamed(...chunks) {
+  const pull = (controller) => {
+    const chunk = chunks.shift();
+    if (chunk instanceof Error) controller.error(chunk);
+    else if (chunk === undefined) controller.close();
+    else controller.enqueue(Buffer.from(chunk));
+  };
+  return { method: "POST", duplex: "half", body: new ReadableStream({ pull }) };
+}
+
+async function respond(request, response) {
+  const { method, headers } = request;
+  const { pathname, searchParams } = new URL(request.url, "http://any");
+  const [, action, argument] = pathname.split("/");
+  const body = await text(request).catch(() => "");
+  if (action === "status") response.writeHead(Number(argument), Object.fromEntries(searchParams)).end();
+  else if (action === "loop") response.writeHead(302, { location: "/loop" }).end();
+  else if (action === "encoded") response.setHeader("content-encoding", argument).end(ENCODED[argument]);
+  else if (action === "cut") response.write("part", () => response.destroy());
+  else if (action === "stall") response.write("part");
+  else if (action !== "hang") {
+    const { authorization, "content-type": type, "content-length": length } = headers;
+    response.setHeader("set-cookie", ["a=1", "b=2"]);
+    response.end(JSON.stringify({ method, authorization, type, length, body }));
+  }
+}
+
+/** Returns everything that the application can observe of a call. */
+async function observe(call, origin) {
+  try {
+    const response = (await call()).clone();
+    const { status, statusText, ok, redirected, url, headers, body } = response;
+    return {
+      status, statusText, ok, redirected, url: url.replace(origin, ""), cookies: headers.get("set-cookie"),
+      body: body && await response.text(),
+    };
+  } catch (error) {
+    return { error: error.name };
+  }
+}
+
+describeWithMember("fetch", (member) => {
+  let services = 0;
+
+  /** Registers the endpoints as the instances of a new service. */
+  async function publish(test, endpoints, options) {
+    const client = member.connect(test);
+    const service = `my_service${++services}`;
+    for (const [index, endpoint] of endpoints.entries()) {
+      const [address, port] = endpoint.split(":");
+      await client.register(service, { id: `i${index}`, address, port: Number(port), ttlMs: LONG_TTL_MS });
+    }
+    return { call: client.createFetch(options), origin: `http://${service}.service.holdfast` };
+  }
+
+  it("behaves like the global fetch", async (test) => {
+    const [endpoint, other] = [await serve(test, respond), await serve(test, respond)];
+    const { call, origin } = await publish(test, [endpoint]);
+    const post = () => ({ method: "POST", body: "caf\u00e9", headers: { authorization: "secret" } });
+    const cases = [
+      ["/echo?query#fragment"], ["/echo", post], ["/echo", () => ({ method: "HEAD" })],
+      ["/echo", () => ({ method: "PUT", body: LARGE })], ["/echo", () => ({ method: "POST" })],
+      ["/echo", () => ({ ...streamed("a", LARGE), method: "DELETE" })],
+      ["/echo", () => streamed("a", new Error("unreadable"))],
+      ["/echo", () => ({ ...streamed("abc"), headers: { "content-length": "2" } })],
+      ["/echo", () => ({ headers: { "x-name": "\u0001" } })],
+      ["/echo", () => ({ signal: AbortSignal.abort() })],
+      ...["/hang", "/stall"].map((path) => [path, () => ({ signal: AbortSignal.timeout(200) })]),
+      ...[204, 302, 304, 404, 503, 999].map((status) => [`/status/${status}`]),
+      ...[301, 302, 303, 307, 308].map((status) => [`/status/${status}?location=/echo`, post]),
+      ...[303, 307].map((status) => [`/status/${status}?location=/echo`, () => streamed("a")]),
+      ...["manual", "error"].map((redirect) => ["/status/302?location=/echo", () => ({ redirect })]),
+      [`/status/307?location=http://${other}/echo`, post], ["/status/302?location=data:,text"], ["/loop"],
+      ...["gzip", "deflate", "br", "unknown", "x-gzip"].map((name) => [`/encoded/${name}`]), ["/cut"],
+    ];
+    const direct = `http://${endpoint}`;
+    for (const [path, init = () => undefined] of cases) {
+      const expected = { path, ...await observe(() => fetch(direct + path, init()), direct) };
+      for (const args of [() => [origin + path, init()], () => [new Request(origin + path, init())]]) {
+        assert.deepEqual({ path, ...await observe(() => call(...args()), origin) }, expected);
+      }
+    }
+    // The global fetch of Node.js 18 decodes several encodings in the wrong order.
+    assert.equal(await (await call(`${origin}/encoded/deflate,gzip`)).text(), "twice");
+  });
+
+  it("routes a name in any spelling, and passes other hosts on unchanged", async (test) => {
+    const { call, origin } = await publish(test, [await serve(test, (request, response) =>
+      response.end(request.headers.host))]);
+    const url = new URL(`${origin.toUpperCase()}.:81`);
+    assert.equal(await (await call(url)).text(), url.host);
+    const isUnavailable = ({ cause }) => cause.code === "unavailable";
+    await assert.rejects(call("http://missing.service.holdfast"), isUnavailable);
+    const { mock } = test.mock.method(globalThis, "fetch", async () => "passed");
+    const args = [new Request("http://127.0.0.1/", { method: "POST", body: "unread" }), {}];
+    assert.equal(await call(...args), "passed");
+    assert.ok(args.every((argument, index) => argument === mock.calls[0].arguments[index]));
+    assert.equal(args[0].bodyUsed, false);
+  });
+
+  it("a stream moves to another instance only before it is sent", async (test) => {
+    const closed = createServer().listen(0, "127.0.0.1");
+    await once(closed, "listening");
+    const { port } = closed.address();
+    let requests = 0;
+    const endpoint = await serve(test, (request, response) =>
+      request.url === "/drop" ? response.destroy(void requests++) : respond(request, response));
+    await new Promise((resolve) => closed.close(resolve));
+    const { call, origin } = await publish(test, [`127.0.0.1:${port}`, endpoint]);
+    for (let count = 0; count < 20; count++) {
+      assert.equal((await (await call(`${origin}/echo`, streamed("a", "b"))).json()).body, "ab");
+    }
+    await assert.rejects(call(`${origin}/drop`, { ...streamed("a"), headers: { "idempotency-key": "1" } }));
+    assert.equal(requests, 1);
+  });
+
+  it("a body that breaks or times out excludes its instance, and a closed body does not", async (test) => {
+    const timeOut = async (response, controller) => {
+      controller.abort(Object.assign(new Error("the deadline has passed"), { name: "TimeoutError" }));
+      await assert.rejects(response.text());
+    };
+    for (const [path, consume, isExcluded] of [
+      ["/cut", (response) => assert.rejects(response.text()), true],
+      ["/stall", timeOut, true],
+      ["/stall", (response) => response.body.cancel(), false],
+      ["/stall", (_, controller) => controller.abort(), false],
+    ]) {
+      const healthy = await serve(test, (_, response) => response.writeHead(204).end());
+      const { call, origin } = await publish(test, [healthy, await serve(test, respond)]);
+      const time = performance.now();
+      const clock = test.mock.method(performance, "now", () => time);
+      let count = 0;
+      for (let calls = 0; calls < 60; calls++) {
+        const controller = new AbortController();
+        const response = await call(origin + path, { signal: controller.signal });
+        if (response.status === 200) await consume(response, controller, count++);
+      }
+      clock.mock.restore();
+      assert.ok(isExcluded ? count === 3 : count > 3, `${path} was called ${count} times`);
+    }
+  });
+
+  it("a Request's signal aborts the body after a garbage collection", async (test) => {
+    const { call, origin } = await publish(test, [await serve(test, respond)]);
+    const controller = new AbortController();
+    const response = await call(new Request(`${origin}/stall`, { signal: controller.signal }));
+    setFlagsFromString("--expose-gc");
+    runInNewContext("gc")();
+    controller.abort();
+    await assert.rejects(response.text(), { name: "AbortError" });
+  });
+
+  it("reuses a connection, and closes the connection of an abandoned body", async (test) => {
+    const sockets = new Set();
+    const { call, origin } = await publish(test, [await serve(test, (request, response) => {
+      sockets.add(request.socket);
+      return respond(request, response);
+    })]);
+    for (const path of ["/echo", "/encoded/gzip", "/echo"]) await (await call(origin + path)).text();
+    await (await call(`${origin}/stall`)).body.cancel();
+    assert.equal(sockets.size, 1);
+    await until(() => [...sockets][0].destroyed, "the connection closes");
+  });
+
+  it("SNI is the instance's host name, unless the service's name is required", async (test) => {
+    const [cert, key] = ["cert", "key"].map((name) => join(temporaryDirectory(test), name));
+    await run("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+      "-subj", "/O=instance", "-addext", "subjectAltName=DNS:my_host.test", "-out", cert, "-keyout", key]);
+    const names = [];
+    const SNICallback = (name, done) => done(null, void names.push(name));
+    const server = createServer({ cert: readFileSync(cert), key: readFileSync(key), SNICallback }, respond);
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    test.after(() => {
+      server.close();
+      server.closeAllConnections();
+    });
+    const { lookup } = dns;
+    test.mock.method(dns, "lookup", (_, ...rest) => lookup("127.0.0.1", ...rest));
+    const get = async (requireServiceName) => {
+      const options = { secureContext: { ca: readFileSync(cert) }, requireServiceName };
+      const { call, origin } = await publish(test, [`my_host.test:${server.address().port}`], options);
+      return call(`${origin.replace("http", "https")}/echo`);
+    };
+    assert.equal((await get(false)).status, 200);
+    await assert.rejects(get(true), ({ cause }) => cause.code === "ERR_TLS_CERT_ALTNAME_INVALID");
+    assert.deepEqual([...new Set(names)], ["my_host.test", `my_service${services}.service.holdfast`]);
+  });
+});

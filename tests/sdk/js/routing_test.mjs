@@ -1,0 +1,34 @@
+// Runs the cases of the routing policy that all SDKs share.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { it } from "node:test";
+import { Picker } from "./node_modules/holdfast/dist/picker.js";
+
+const CASES = JSON.parse(readFileSync(new URL("routing_cases.json", import.meta.url)));
+
+for (const { name, near, steps } of CASES) {
+  it(name, (test) => {
+    let time = 0;
+    test.mock.method(performance, "now", () => time);
+    const picker = new Picker(near);
+    let instances = [];
+    for (const [index, step] of steps.entries()) {
+      const repeat = (length, action) => Array.from({ length }, action);
+      if ("list" in step) {
+        instances = step.list.map((one) => ({ address: "127.0.0.1", port: 80, weight: 1, zone: "", ...one }));
+        picker.update(instances);
+      } else if ("record" in step) {
+        repeat(step.times, () => picker.record(instances.find(({ id }) => id === step.id), step.record));
+      } else if ("advance_ms" in step) {
+        time += step.advance_ms;
+      } else if ("picks" in step) {
+        const picked = new Set(repeat(300, () => picker.pick(step.tried)?.id));
+        assert.deepEqual(picked, new Set(step.picks), `step ${index}`);
+      } else if ("requests" in step) {
+        repeat(step.requests, () => picker.countRequest());
+      } else {
+        assert.equal(repeat(100, () => picker.takeRetry()).indexOf(false), step.retries, `step ${index}`);
+      }
+    }
+  });
+}
