@@ -18,6 +18,7 @@ func NewWithLookup(o Options, lookup lookupFunc) (*Client, error) {
 
 var (
 	ParseDuration = parseDuration
+	ParseEndpoint = parseEndpoint
 	MemberTimeout = memberTimeout
 	Shorter       = shorter
 )

@@ -73,12 +73,14 @@ func (c *Client) follow(ctx context.Context, prefix string, validate validator,
 		stopWriter := cache.startWriter(f.cacheContents)
 		defer stopWriter()
 		name := fmt.Sprintf("the settings under %q", prefix)
+		isStarting := !at.known
 		return c.keepCurrent(ctx, &f.subscription, &f.freshness, name, func() (err error) {
-			defer func() { cache.discardIfDenied(err, false) }()
+			defer func() { cache.discardIfDenied(err, isStarting) }()
 			if !at.known {
 				if at, err = f.reread(ctx, c, prefix); err != nil {
 					return err
 				}
+				isStarting = false
 				cache.markChanged() // A denial may have deleted the file.
 			}
 			w.ofKeys(Prefix(prefix), at, func() {}, f.apply)
@@ -98,6 +100,9 @@ func (c *Client) follow(ctx context.Context, prefix string, validate validator,
 // readFirst publishes the first valid copy, from the cluster or else from the cache file. The position is
 // unknown if the cluster is unavailable.
 func (f *Settings) readFirst(ctx context.Context, c *Client, prefix string) (position, error) {
+	if f.cache != nil && c.outages.hasFallenBack() && f.loadCache() == nil {
+		return position{}, nil
+	}
 	at, err := f.reread(ctx, c, prefix)
 	if err == nil {
 		if f.validateLatest(); f.rejection == nil {
@@ -113,6 +118,9 @@ func (f *Settings) readFirst(ctx context.Context, c *Client, prefix string) (pos
 	}
 	if reason := f.loadCache(); reason != nil {
 		return at, f.cache.explain(err, reason)
+	}
+	if hasCode(err, ErrUnavailable) {
+		c.outages.fallBack()
 	}
 	return at, nil
 }

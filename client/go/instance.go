@@ -33,22 +33,28 @@ type Instance struct {
 	StrictHealth bool
 }
 
+// A Backend is an instance with the details that a load balancer with its own connections needs.
+type Backend struct {
+	Instance
+	// Lease changes when another process registers the instance. It is 0 if the lease is unknown or absent.
+	Lease uint64
+	// Proximity is higher the nearer the instance's zone is to ResolverOptions.Near.
+	Proximity int
+}
+
 // HostPort returns the address and the port in the form that net.Dial accepts.
 func (i Instance) HostPort() string { return net.JoinHostPort(i.Address, strconv.Itoa(i.Port)) }
 
 // wire copies the slices and maps, so the application may change them later.
 func (i Instance) wire() object {
-	var ports, metadata []object
+	var ports []object
 	for _, name := range sortedKeys(i.Ports) {
 		ports = append(ports, object{"name": name, "port": i.Ports[name]})
-	}
-	for _, key := range sortedKeys(i.Metadata) {
-		metadata = append(metadata, object{"key": key, "value": i.Metadata[key]})
 	}
 	o := object{"id": i.ID, "address": i.Address, "port": i.Port}
 	o.setIf(ports != nil, "ports", ports)
 	o.setIf(len(i.Tags) > 0, "tags", append([]string(nil), i.Tags...))
-	o.setIf(metadata != nil, "metadata", metadata)
+	o.setIf(len(i.Metadata) > 0, "metadata", wireMetadata(i.Metadata))
 	o.setIf(i.Zone != "", "zone", i.Zone)
 	o.setIf(i.Version != "", "version", i.Version)
 	o.setIf(i.Weight != 0, "weight", i.Weight)
@@ -56,9 +62,18 @@ func (i Instance) wire() object {
 	return o
 }
 
+func wireMetadata(metadata map[string]string) []object {
+	pairs := []object{}
+	for _, key := range sortedKeys(metadata) {
+		pairs = append(pairs, object{"key": key, "value": metadata[key]})
+	}
+	return pairs
+}
+
 // A wireInstance overrides the fields that are lists of pairs in JSON.
 type wireInstance struct {
 	Instance
+	Lease number
 	Ports []struct {
 		Name string
 		Port int
@@ -66,7 +81,7 @@ type wireInstance struct {
 	Metadata []struct{ Key, Value string }
 }
 
-func (w wireInstance) instance() Instance {
+func (w wireInstance) backend() Backend {
 	i := w.Instance
 	i.Ports, i.Metadata = map[string]int{}, map[string]string{}
 	for _, port := range w.Ports {
@@ -75,7 +90,7 @@ func (w wireInstance) instance() Instance {
 	for _, pair := range w.Metadata {
 		i.Metadata[pair.Key] = pair.Value
 	}
-	return i
+	return Backend{Instance: i, Lease: uint64(w.Lease)}
 }
 
 func sortedKeys[T any](m map[string]T) []string {

@@ -29,6 +29,7 @@ type watch struct {
 	token       string        // of the last opening
 	responder   *route        // the last route that delivered a response
 	established bool          // a member has accepted the watch, so the application is not waiting for it
+	isStarting  bool          // a cache file awaits the first list, so rejected credentials end the watch
 	wasEnded    bool          // a member has ended the watch, and has not accepted it since
 	healthy     bool          // the watch has lasted for healthyAfter since it was added
 	last        *failure      // always guarded
@@ -75,7 +76,7 @@ func (c *Client) runWatch(ctx context.Context, w *watch) error {
 		case c.auth.refresh(ctx, w.token, f) && refreshes < 2:
 			refreshes++
 			continue
-		case !w.established || !c.auth.awaitsRotation(f):
+		case !w.established || w.isStarting || !c.auth.awaitsRotation(f):
 			return f.rejection()
 		}
 		if w.established {

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log"
 	"math"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -19,6 +18,7 @@ import (
 // the holdfast command reads. The TLS files count as one setting.
 type Options struct {
 	// Endpoints lists members as HOST:PORT or as URLs. The default is HOLDFAST_ENDPOINTS, or 127.0.0.1:2379.
+	// A URL without a port uses 443 for https, and 80 for http.
 	// An endpoint can also be a load balancer, or a name with the addresses of several members.
 	// One string can contain several endpoints, separated by commas.
 	Endpoints []string
@@ -143,18 +143,22 @@ func (o *Options) complete() error {
 	return nil
 }
 
-var endpointPattern = regexp.MustCompile(`(?i)^(?:http(s?)://)?((?:[\w.-]+|\[[\w:.%-]+\]):\d+)/?$`)
+var endpointPattern = regexp.MustCompile(`(?i)^(?:(https?)://)?([\w.-]+|\[[\w:.%-]+\])(?::(\d+))?/?$`)
+var defaultPorts = map[string]string{"http": "80", "https": "443"}
 
 func parseEndpoint(text string) (address string, https bool, err error) {
 	if match := endpointPattern.FindStringSubmatch(trim(text)); match != nil {
-		_, port, _ := net.SplitHostPort(match[2])
+		scheme, host, port := strings.ToLower(match[1]), match[2], match[3]
+		if port == "" {
+			port = defaultPorts[scheme]
+		}
 		if n, err := strconv.ParseUint(port, 10, 16); err == nil && n > 0 {
-			return match[2], match[1] != "", nil
+			return host + ":" + port, scheme == "https", nil
 		}
 	}
 	return "", false, reject(ErrInvalidArgument,
-		"endpoint %q is not HOST:PORT with a port from 1 to 65535, such as 127.0.0.1:2379 or [::1]:2379",
-		text)
+		"endpoint %q is not a URL or HOST:PORT with a port from 1 to 65535, such as 127.0.0.1:2379, "+
+			"[::1]:2379 or https://holdfast.example.com", text)
 }
 
 const byteOrderMark = "\uFEFF"

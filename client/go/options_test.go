@@ -52,6 +52,15 @@ func TestBadOptionsAreExplained(t *testing.T) {
 	}
 }
 
+func TestAURLWithoutAPortHasThePortOfItsScheme(t *testing.T) {
+	for text, want := range map[string]string{"HTTPS://my_host/": "my_host:443 true", "http://[::1]": "[::1]:80 false",
+		"https://host:2379": "host:2379 true", "my_host:1": "my_host:1 false"} {
+		address, https, err := holdfast.ParseEndpoint(text)
+		wantError(t, err, nil)
+		wantEqual(t, fmt.Sprint(address, " ", https), want)
+	}
+}
+
 func TestFractionalDurationsAreExact(t *testing.T) {
 	for text, ms := range map[string]int64{"1.1s": 1100, "1.001": 1001, "0.5d1.5m2.0ms": 43290002,
 		"0.00005m": 3, "1.50000000000000000000000s": 1500, "9223372036.854s": 9223372036854} {

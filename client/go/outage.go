@@ -24,6 +24,7 @@ type outageLog struct {
 
 	mu              sync.Mutex
 	failing, logged bool
+	fellBack        bool          // a start has stopped waiting for this outage
 	start           instant       // of the consecutive failures
 	succeeded       time.Time     // the last call of end
 	recovered       chan struct{} // closed and replaced when the failures end
@@ -53,7 +54,21 @@ func (o *outageLog) end() {
 		close(o.recovered)
 		o.recovered = make(chan struct{})
 	}
-	o.failing, o.logged, o.succeeded = false, false, time.Now()
+	o.failing, o.logged, o.fellBack, o.succeeded = false, false, false, time.Now()
+}
+
+// fallBack records that a start has used its cache file, or continues in the background. Later starts do not
+// wait for the same outage.
+func (o *outageLog) fallBack() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.fellBack = true
+}
+
+func (o *outageLog) hasFallenBack() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.fellBack
 }
 
 // streamBuffered logs only the fourth stream in a row, because a load balancer can send several streams to a hung

@@ -1,6 +1,9 @@
 package holdfast
 
 import (
+	"encoding/json"
+	"fmt"
+	"os"
 	"testing"
 	"time"
 )
@@ -9,46 +12,85 @@ func TestTheFirstPickIsRandomByWeight(t *testing.T) {
 	counts := map[string]int{}
 	for i := 0; i < 4000; i++ {
 		var r rotation
-		r.replace([]Instance{{ID: "heavy", Weight: 3}, {ID: "light", Weight: 1}, {ID: "standby"}})
-		counts[r.pick(time.Now()).ID]++
+		r.replace([]Backend{{Instance: Instance{ID: "heavy", Weight: 3}}, {Instance: Instance{ID: "light", Weight: 1}},
+			{Instance: Instance{ID: "standby"}}})
+		counts[r.pick(time.Now(), nil).ID]++
 	}
 	if counts["light"] < 750 || counts["light"] > 1250 || counts["standby"] > 0 { // nine standard deviations
 		t.Errorf("got the first picks %v", counts)
 	}
 }
 
-func TestAnExclusionGrowsWhileTheInstanceKeepsFailing(t *testing.T) {
+func TestTheFailureOfAnOldAddressIsIgnored(t *testing.T) {
 	var r rotation
-	a, b := Instance{ID: "a", Address: "old", Weight: 1}, Instance{ID: "b", Weight: 1}
-	r.replace([]Instance{a, b})
+	r.replace([]Backend{{Instance: Instance{ID: "a", Address: "new"}}})
 	now := time.Now()
-	wantPicksOfA := func(want bool) {
-		t.Helper()
-		got := false
-		for i := 0; i < 10; i++ {
-			got = r.pick(now).ID == "a" || got
-		}
-		if got != want {
-			t.Fatalf("picked a: %t, want %t", got, want)
+	if r.record(Instance{ID: "a", Address: "old"}, callUnreachable, now); r.countExcluded(now) != 0 {
+		t.Error("the instance is excluded")
+	}
+}
+
+type routingStep struct {
+	List            []json.RawMessage
+	Record, ID      string
+	Picks, Tried    []string
+	Times, Requests int
+	Retries         *int
+	AdvanceMs       int64 `json:"advance_ms"`
+}
+
+func TestTheSharedRoutingCases(t *testing.T) {
+	var cases []struct {
+		Name, Near string
+		Steps      []routingStep
+	}
+	text, err := os.ReadFile("../../tests/sdk/routing_cases.json")
+	if err == nil {
+		err = json.Unmarshal(text, &cases)
+	}
+	if err != nil || len(cases) == 0 {
+		t.Fatalf("cannot read the cases: %v", err)
+	}
+	for _, c := range cases {
+		r, now := rotation{near: c.Near}, time.Now()
+		for i, step := range c.Steps {
+			now = now.Add(time.Duration(step.AdvanceMs) * time.Millisecond)
+			if err := step.run(&r, now); err != nil {
+				t.Errorf("%s, step %d: %v", c.Name, i+1, err)
+			}
 		}
 	}
-	for _, series := range [][]time.Duration{{5, 10, 20, 40, 80, 80}, {5}} {
-		for _, seconds := range series {
-			r.exclude(a, now)
-			now = now.Add(seconds*time.Second - 1)
-			r.exclude(a, now)
-			wantPicksOfA(false)
-			now = now.Add(1)
-			wantPicksOfA(true)
+}
+
+func (s routingStep) run(r *rotation, now time.Time) error {
+	if s.List != nil {
+		list := make([]Backend, len(s.List))
+		for i, text := range s.List {
+			list[i].Instance = Instance{Address: "host", Port: 80, Weight: 1}
+			if err := json.Unmarshal(text, &list[i]); err != nil {
+				return err
+			}
 		}
-		now = now.Add(time.Minute)
+		r.replace(list)
 	}
-	r.exclude(a, now)
-	moved := Instance{ID: "a", Address: "new", Weight: 1}
-	r.replace([]Instance{moved, b})
-	r.exclude(a, now)
-	wantPicksOfA(true)
-	r.exclude(moved, now)
-	r.exclude(b, now)
-	wantPicksOfA(true)
+	outcomes := map[string]callOutcome{"success": callSucceeded, "failure": callFailed, "unreachable": callUnreachable}
+	for i := 0; i < s.Times; i++ {
+		r.record(Instance{ID: s.ID}, outcomes[s.Record], now)
+	}
+	for i := 0; i < s.Requests; i++ {
+		r.countRequest()
+	}
+	picked := map[string]bool{}
+	for i := 0; i < 300 && s.Picks != nil; i++ {
+		picked[r.pick(now, s.Tried).ID] = true
+	}
+	if got := sortedKeys(picked); fmt.Sprint(got) != fmt.Sprint(s.Picks) {
+		return fmt.Errorf("picked %v, want %v", got, s.Picks)
+	}
+	for i := 0; s.Retries != nil && i <= *s.Retries; i++ {
+		if isGranted := r.takeRetry(); isGranted != (i < *s.Retries) {
+			return fmt.Errorf("retry %d was granted: %t, want %d retries", i+1, isGranted, *s.Retries)
+		}
+	}
+	return nil
 }

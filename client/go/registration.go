@@ -20,6 +20,9 @@ type RegisterOptions struct {
 	// Shared lets several processes behind one port register the same instance. The instance stays listed
 	// until the last process leaves. See docs/guides/services.md#shared-registrations.
 	Shared bool
+	// OutlastOutages makes Register succeed while the cluster is unavailable. The client then registers the
+	// instance in the background, and Err reports the current problem.
+	OutlastOutages bool
 }
 
 // A healthReport is the initial health or one call of SetHealth. It is immutable.
@@ -45,7 +48,7 @@ type Registration struct {
 	// The gate sends requests one at a time, so that an older health cannot overwrite a newer one.
 	gate         gate
 	instance     object
-	lease        *lease
+	lease        *lease        // nil until the first grant
 	revision     uint64        // of the last registration
 	registeredAt time.Time     // zero while the instance must be registered
 	accepted     *healthReport // nil if the health in the cluster is unknown
@@ -56,9 +59,10 @@ type Registration struct {
 
 	reports atomic.Uint64 // counts the calls of SetHealth
 
-	mu     sync.Mutex
-	err    error
-	latest *healthReport // the health that the cluster must have
+	mu      sync.Mutex
+	err     error
+	latest  *healthReport // the health that the cluster must have
+	pending object        // the changes of Update that an outage has delayed
 
 	closeErr error // constant once done is closed
 }
@@ -94,7 +98,7 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 		return nil, err
 	}
 	defer leave()
-	if err := r.register(ctx, r.latest); err != nil {
+	if err := r.start(ctx, options.OutlastOutages); err != nil {
 		if r.lease != nil {
 			c.cleanUp(c.deadline(), func(ctx context.Context) { _ = r.deregister(ctx) })
 		}
@@ -106,6 +110,23 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 	return r, nil
 }
 
+// start makes the first registration, or leaves it to the background task.
+func (r *Registration) start(ctx context.Context, outlastsOutages bool) error {
+	if outlastsOutages && ctx.Err() == nil && r.client.outages.hasFallenBack() {
+		r.err = reject(ErrUnavailable, "the instance will be registered when the cluster is available")
+		return nil
+	}
+	err := r.register(ctx, r.latest)
+	if outlastsOutages && isOutage(err) && ctx.Err() != context.Canceled {
+		r.client.outages.fallBack()
+		r.err = err
+		return nil
+	}
+	return err
+}
+
+func isOutage(err error) bool { return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) }
+
 // send gives the request the next sequence number, so that a late copy cannot undo a newer request.
 func (r *Registration) send(ctx context.Context, q *request) error {
 	err := r.client.retryInOrder(ctx, r.lease, r.lease.nextSequence(), q)
@@ -116,8 +137,12 @@ func (r *Registration) send(ctx context.Context, q *request) error {
 	return err
 }
 
-// register grants a lease if necessary.
 func (r *Registration) register(ctx context.Context, h *healthReport) error {
+	return r.registerWith(ctx, h, nil)
+}
+
+// sendRegistration grants a lease if necessary.
+func (r *Registration) sendRegistration(ctx context.Context, h *healthReport, instance object) error {
 	deadline := r.client.deadline()
 	r.registeredAt = time.Time{}
 	if r.lease == nil || isDone(r.lease.ended) {
@@ -127,8 +152,8 @@ func (r *Registration) register(ctx context.Context, h *healthReport) error {
 		}
 		r.lease = lease
 	}
-	r.instance["lease"], r.instance["health"], r.instance["note"] = r.lease.id, h.health, h.note
-	body := object{"service": r.service, "instance": r.instance}
+	instance["lease"], instance["health"], instance["note"] = r.lease.id, h.health, h.note
+	body := object{"service": r.service, "instance": instance}
 	body.setIf(r.revision != 0, "registeredAt", r.revision)
 	body.setIf(r.shared, "shared", true)
 	var result struct{ Revision number }
@@ -213,12 +238,16 @@ func (r *Registration) repair(ctx context.Context) (err error) {
 	r.repairing = true
 	defer func() { r.repairing = false }()
 	r.mu.Lock()
-	h := r.latest
+	h, hasChanges := r.latest, len(r.pending) > 0
 	r.mu.Unlock()
-	switch status := r.lease.lastStatus(); {
+	var status leaseStatus
+	if r.lease != nil {
+		status = r.lease.lastStatus()
+	}
+	switch {
 	case r.registeredAt.IsZero(), isDone(r.lease.ended), status.isEmpty && status.sent.After(r.registeredAt):
 		err = r.restore(ctx, h)
-	case status.isOutdated(r.sequence) && status.sent.After(r.succeededAt):
+	case hasChanges, status.isOutdated(r.sequence) && status.sent.After(r.succeededAt):
 		err = r.register(ctx, h)
 	case r.accepted != h:
 		err = r.mark(ctx, h)
@@ -248,17 +277,22 @@ func (r *Registration) report(err error) {
 	if err == nil {
 		r.logged = ""
 	} else if f := failureOf(err); f.class == refused && f.Code != r.logged {
-		r.logged = f.Code
-		r.client.log.Printf("holdfast: instance %q of service %q may not be registered: %v", r.id, r.service,
-			err)
+		if r.logged = f.Code; r.revision == 0 { // Register has returned without the cluster's response.
+			r.logLoss(err.Error())
+		} else {
+			r.client.log.Printf("holdfast: instance %q of service %q may not be registered: %v", r.id, r.service, err)
+		}
 	}
 }
 
 // deregister precedes the revocation, because clients may keep using an instance that only lost its lease.
 func (r *Registration) deregister(ctx context.Context) error {
+	if r.lease == nil {
+		return nil
+	}
 	body := object{"service": r.service, "id": r.id, "lease": r.lease.id}
 	err := r.send(ctx, &request{method: "registry/deregister", body: body, effect: idempotent})
-	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) {
+	if isOutage(err) {
 		r.lease.end("the registration was closed")
 		return err
 	}
@@ -274,6 +308,9 @@ func isAbsent(err error) bool {
 
 // mark registers the instance again if it is absent.
 func (r *Registration) mark(ctx context.Context, h *healthReport) error {
+	if r.lease == nil {
+		return r.register(ctx, h)
+	}
 	body := object{"service": r.service, "id": r.id, "health": h.health, "note": h.note, "lease": r.lease.id}
 	err := r.send(ctx, &request{method: "registry/mark", body: body, effect: idempotent,
 		abandoned: h.superseded, background: r.repairing})
@@ -292,6 +329,14 @@ func (r *Registration) SetHealth(ctx context.Context, health Health, note string
 	if health != Passing && health != Warning && health != Critical {
 		return reject(ErrInvalidArgument, "the health %q is not passing, warning or critical", health)
 	}
+	h := &healthReport{health, note, r.reports.Add(1), make(chan struct{})}
+	return r.change(ctx, "registry/mark", func(ctx context.Context) error { return r.mark(ctx, h) },
+		func(error) { r.keep(h) })
+}
+
+// change calls send inside the gate. Unless the change is rejected, keep then stores it for the background task.
+func (r *Registration) change(ctx context.Context, method string, send func(context.Context) error,
+	keep func(error)) error {
 	ctx, leave, err := r.client.enter(ctx)
 	if err != nil {
 		return err
@@ -299,18 +344,17 @@ func (r *Registration) SetHealth(ctx context.Context, health Health, note string
 	defer leave()
 	ctx, cancel := context.WithTimeout(ctx, r.client.timeout)
 	defer cancel()
-	h := &healthReport{health, note, r.reports.Add(1), make(chan struct{})}
 	if r.gate.enter(ctx) {
 		defer r.gate.leave()
 		if err := r.Err(); hasCode(err, ErrClosed, ErrInstanceNotFound) {
 			return err
 		}
-		err = r.mark(ctx, h)
+		err = send(ctx)
 	} else {
-		err = interrupted(ctx, "registry/mark")
+		err = interrupted(ctx, method)
 	}
 	if !errors.Is(err, ErrRejected) || hasCode(err, ErrUnavailable) || isAbsent(err) {
-		r.keep(h)
+		keep(err)
 	}
 	signal(r.wake)
 	return r.client.explain(err)

@@ -15,6 +15,9 @@ import (
 type ResolverOptions struct {
 	// Tags selects the instances that have all these tags.
 	Tags []string
+	// Near is the caller's zone. Pick prefers an identical zone, and otherwise the zone that shares the longest
+	// prefix with Near. Other zones are used while the nearer instances are excluded.
+	Near string
 	// CacheFile stores the last list, so that the program can start while the cluster is unavailable. The
 	// directory must exist. The file is private to its owner, and is deleted after a permission error.
 	CacheFile string
@@ -33,8 +36,9 @@ type Resolver struct {
 	isCurrent    atomic.Bool
 	changed      broadcast
 
-	mu       sync.Mutex
-	rotation rotation
+	mu          sync.Mutex
+	rotation    rotation
+	isLastKnown bool
 }
 
 // Resolver opens a resolver for the instances of a service that have all the given tags. The context limits
@@ -53,9 +57,10 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 	if err != nil {
 		return nil, err
 	}
-	r := &Resolver{service: service, log: c.log, freshness: freshness{now: c.keeper.now}}
+	r := &Resolver{service: service, log: c.log, freshness: freshness{now: c.keeper.now},
+		rotation: rotation{near: options.Near}}
 	w := &serviceWatch{client: c, resolver: r, cache: cache, view: serviceView{tags: tags}}
-	w.watch = watch{kind: "service", options: w.request, handle: w.handle, age: &r.freshness,
+	w.watch = watch{kind: "service", options: w.request, handle: w.handle, age: &r.freshness, isStarting: cache != nil,
 		broken: func() { r.isCurrent.Store(false) }}
 	limit := c.timeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -68,7 +73,7 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 		name := fmt.Sprintf("the instances of service %q", service)
 		return c.keepCurrent(ctx, &r.subscription, &r.freshness, name, func() error {
 			err := w.run(ctx, limit/2)
-			cache.discardIfDenied(err, !isDone(r.subscription.ready))
+			cache.discardIfDenied(err, w.watch.isStarting)
 			return err
 		})
 	})
@@ -78,36 +83,71 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 	if err != nil {
 		return nil, err
 	}
+	r.logLastKnown()
 	return r, nil
 }
 
-func (r *Resolver) replace(instances []Instance) {
+func (r *Resolver) replace(backends []Backend, isLastKnown bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.rotation.replace(instances)
+	r.rotation.replace(backends)
+	r.isLastKnown = isLastKnown
 	r.changed.notify()
+}
+
+// logLastKnown logs from its own goroutine, so that a blocked logger cannot delay the shared stream.
+func (r *Resolver) logLastKnown() {
+	wasLastKnown := false
+	r.changed.listen(r.subscription.done, func() {
+		r.mu.Lock()
+		isLastKnown, count := r.isLastKnown, len(r.rotation.targets)
+		r.mu.Unlock()
+		if isLastKnown && !wasLastKnown {
+			r.log.Printf("holdfast: all leases of service %q have expired; using the last known instances (%d)",
+				r.service, count)
+		} else if wasLastKnown && !isLastKnown {
+			r.log.Printf("holdfast: stopped using the last known instances of service %q", r.service)
+		}
+		wasLastKnown = isLastKnown
+	})
 }
 
 // Pick returns an instance by weighted round robin from a random start, or fails with ErrServiceNotFound. An
 // instance with weight 0 is used only if all instances have weight 0. Do not modify the instance's slices
 // and maps.
-func (r *Resolver) Pick() (Instance, error) {
+func (r *Resolver) Pick() (Instance, error) { return r.pick(nil) }
+
+func (r *Resolver) pick(tried []string) (Instance, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if picked := r.rotation.pick(time.Now()); picked != nil {
+	if picked := r.rotation.pick(time.Now(), tried); picked != nil {
 		return picked.Instance, nil
 	}
 	return Instance{}, reject(ErrServiceNotFound,
 		"service %q has no instance that can receive traffic", r.service)
 }
 
-// ReportFailure excludes an instance from Pick for 5 s, unless all instances are excluded. The time doubles
-// up to 80 s while the instance keeps failing. Call ReportFailure after a connection error or a timeout.
-func (r *Resolver) ReportFailure(instance Instance) {
+func (r *Resolver) record(instance Instance, outcome callOutcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.rotation.exclude(instance, time.Now())
+	r.rotation.record(instance, outcome, time.Now())
 }
+
+func (r *Resolver) countRequest() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.rotation.countRequest()
+}
+
+func (r *Resolver) takeRetry() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.rotation.takeRetry()
+}
+
+// ReportFailure excludes an instance from Pick for 5 s, unless all instances are excluded. The time doubles
+// up to 80 s while the instance keeps failing. Call ReportFailure after a connection error or a timeout.
+func (r *Resolver) ReportFailure(instance Instance) { r.record(instance, callUnreachable) }
 
 // Failed is an alias of ReportFailure.
 func (r *Resolver) Failed(instance Instance) { r.ReportFailure(instance) }
@@ -126,14 +166,37 @@ func (r *Resolver) Instances() []Instance {
 // OnChange calls notify with the current result of Instances, and then with each different result, until Close
 // is called. The calls run one at a time on their own goroutine. If notify is slow, it skips intermediate
 // lists. A panic is logged.
-func (r *Resolver) OnChange(notify func([]Instance)) {
-	var last []Instance // differs from every list, because Instances never returns nil
+func (r *Resolver) OnChange(notify func([]Instance)) { listenToList(r, r.Instances, notify) }
+
+// OnBackends is like OnChange, for a load balancer with its own connections, such as that of gRPC. It also
+// calls notify if only a lease has changed, for example because a crashed instance has returned.
+func (r *Resolver) OnBackends(notify func([]Backend)) { listenToList(r, r.backends, notify) }
+
+func (r *Resolver) backends() []Backend {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	backends := make([]Backend, len(r.rotation.targets))
+	for i, t := range r.rotation.targets {
+		backends[i] = t.Backend
+	}
+	return backends
+}
+
+func listenToList[T any](r *Resolver, read func() []T, notify func([]T)) {
+	var last []T // differs from every list, because read never returns nil
 	r.changed.listen(r.subscription.done, func() {
-		if instances := r.Instances(); !reflect.DeepEqual(instances, last) {
-			last = append([]Instance{}, instances...) // The listener may reorder its slice.
-			callListener(r.log, notify, instances)
+		if list := read(); !reflect.DeepEqual(list, last) {
+			last = append([]T{}, list...) // The listener may reorder its slice.
+			callListener(r.log, notify, list)
 		}
 	})
+}
+
+// LastKnown reports whether the resolver uses the last known instances, because all leases have expired.
+func (r *Resolver) LastKnown() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.isLastKnown
 }
 
 // Stale reports whether the list may be out of date, because no member with a leader is updating it.

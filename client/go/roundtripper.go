@@ -2,13 +2,10 @@ package holdfast
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -18,35 +15,51 @@ const (
 	maxServiceAttempts = 3
 )
 
-// A Transport is an http.RoundTripper that calls services by name. It sends a request for the host
-// NAME.service.holdfast to an instance of the service NAME, and any other request to its own host.
-//
-// After a connection error or a timeout, the transport calls Resolver.ReportFailure. Timeouts include
-// http.Client.Timeout and the deadline of the request's context, also while the response body is read. The
-// transport sets no time limit for a response, so a caller needs a timeout to detect a hung instance.
-//
-// While time remains, the transport tries up to two more instances. A request that may have reached an
-// instance is repeated only if its method is GET, HEAD or OPTIONS, or if it has an Idempotency-Key header. A
-// response is never repeated, whatever its status.
-//
-// The instance's port replaces a port in the URL. With https, the instance's certificate must match the
-// instance's address, unless the base transport sets a ServerName.
-type Transport struct {
-	client *Client
-	base   http.RoundTripper
-
-	mu        sync.Mutex
-	resolvers map[string]*cachedResolver
+// TransportOptions configures TransportWith.
+type TransportOptions struct {
+	// Near is the caller's zone. See ResolverOptions.
+	Near string
+	// RequireServiceName accepts only a certificate for NAME.service.holdfast. A certificate for the address
+	// cannot reveal that another service has taken over the address.
+	RequireServiceName bool
 }
 
-type cachedResolver struct {
+// A Transport is an http.RoundTripper that calls services by name. It sends a request for the host
+// NAME.service.holdfast to the address and port of an instance of the service NAME, and any other request to
+// its own host. The file docs/internals/client-routing.md specifies the exclusion of instances and the retries.
+//
+// The transport sets no time limit for a response, so a caller needs http.Client.Timeout or a deadline to
+// detect a hung instance. A request that may have reached an instance is repeated only if its method is GET,
+// HEAD or OPTIONS, or if it has an Idempotency-Key header. A response is never repeated, whatever its status.
+//
+// With https, the instance's certificate must be valid for NAME.service.holdfast or for the instance's
+// address. Accepting the name needs a base that is nil, or an *http.Transport without a TLS dialer, a
+// ServerName or InsecureSkipVerify. Any other base verifies certificates in its own way, so put middleware
+// around the Transport instead of below it.
+type Transport struct {
+	client  *Client
+	base    http.RoundTripper
+	options TransportOptions
+
+	mu       sync.Mutex
+	services map[string]*calledService
+}
+
+// A calledService is the state of a Transport for one service.
+type calledService struct {
 	*Resolver
-	used time.Time
+	used  time.Time // guarded by Transport.mu
+	pools tlsPools
 }
 
 // Transport returns a transport that sends requests through base. If base is nil, the transport uses its own
 // connections and ignores proxy variables. Client.Close stops the resolvers and closes the idle connections.
 func (c *Client) Transport(base http.RoundTripper) *Transport {
+	return c.TransportWith(base, TransportOptions{})
+}
+
+// TransportWith is like Transport, but accepts options.
+func (c *Client) TransportWith(base http.RoundTripper, options TransportOptions) *Transport {
 	if base == nil {
 		own := &http.Transport{
 			DialContext:         (&net.Dialer{Timeout: 2 * connectTimeout}).DialContext,
@@ -64,51 +77,37 @@ func (c *Client) Transport(base http.RoundTripper) *Transport {
 		}
 		base = own
 	}
-	return &Transport{client: c, base: base, resolvers: map[string]*cachedResolver{}}
+	return &Transport{client: c, base: base, options: options, services: map[string]*calledService{}}
 }
 
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
-	host := request.URL.Hostname()
-	if !strings.HasSuffix(host, serviceSuffix) {
+	host := strings.TrimSuffix(request.URL.Hostname(), ".")
+	end := len(host) - len(serviceSuffix)
+	if end < 0 || !strings.EqualFold(host[end:], serviceSuffix) {
 		return t.base.RoundTrip(request)
 	}
-	ctx, body := request.Context(), request.Body
-	resolver, err := t.resolver(ctx, strings.TrimSuffix(host, serviceSuffix))
-	for attempt := 1; err == nil; attempt++ {
-		if isOverdue(ctx) { // No instance is at fault.
-			err = context.DeadlineExceeded
+	name, body := host[:end], request.Body
+	service, err := t.service(request.Context(), name)
+	// Host names ignore case, but service names do not, so a service with exactly this name takes precedence.
+	if lower := strings.ToLower(name); err == nil && lower != name && len(service.Instances()) == 0 {
+		service, err = t.service(request.Context(), lower)
+	}
+	if err == nil {
+		service.countRequest()
+	}
+	for tried := []string(nil); err == nil; {
+		a := &callAttempt{request: request, resolver: service.Resolver, base: t.base}
+		if err = t.route(a, service, tried); err != nil {
 			break
 		}
-		var instance Instance
-		if instance, err = resolver.Pick(); err != nil {
-			break
+		response, failed := a.send(body)
+		tried = append(tried, a.instance.ID)
+		if failed == nil || len(tried) == maxServiceAttempts || !a.mayRepeat() {
+			a.body.release()
+			return response, failed
 		}
-		routed := request.Clone(ctx)
-		routed.URL.Host, routed.Body = instance.HostPort(), body
-		if routed.Host == "" {
-			routed.Host = request.URL.Host
-		}
-		response, failed := t.base.RoundTrip(routed)
-		if failed == nil {
-			// The body of an upgraded connection must remain an io.Writer.
-			if _, upgraded := response.Body.(io.Writer); !upgraded && response.Body != nil &&
-				response.Body != http.NoBody {
-				response.Body = &watchedBody{ReadCloser: response.Body, request: request,
-					report: func() { resolver.ReportFailure(instance) }}
-			}
-			return response, nil
-		}
-		if isCancelled(request) {
-			return nil, failed
-		}
-		resolver.ReportFailure(instance)
-		if hasEnded(ctx) || attempt == maxServiceAttempts || !canRepeat(request, failed) {
-			return nil, failed
-		}
-		if body = nil; request.GetBody != nil {
-			body, err = request.GetBody()
-		}
+		body, err = a.nextBody()
 	}
 	if body != nil {
 		body.Close()
@@ -116,76 +115,47 @@ func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	return nil, err
 }
 
-// isCancelled distinguishes a cancellation from a timeout. http.Client.Timeout sets a deadline, but can close
-// request.Cancel before the context ends.
-func isCancelled(request *http.Request) bool {
-	//lint:ignore SA1019 Callers can still cancel a request with this field.
-	return !isOverdue(request.Context()) && (request.Context().Err() != nil || isDone(request.Cancel))
-}
-
-// A watchedBody reports an instance that hangs or fails after it has sent the response header.
-type watchedBody struct {
-	io.ReadCloser
-	request *http.Request
-	report  func()
-	closed  atomic.Bool
-}
-
-func (b *watchedBody) Read(p []byte) (int, error) {
-	isInTime := !hasEnded(b.request.Context()) // A slow reader is not the fault of the instance.
-	n, err := b.ReadCloser.Read(p)
-	if err != nil && err != io.EOF && isInTime && !b.closed.Load() && !isCancelled(b.request) {
-		b.report()
+// route chooses the instance and the connection pool of an attempt.
+func (t *Transport) route(a *callAttempt, service *calledService, tried []string) (err error) {
+	if err = abandonment(a.request); err != nil { // No instance is at fault.
+		return err
 	}
-	return n, err
-}
-
-func (b *watchedBody) Close() error {
-	b.closed.Store(true)
-	return b.ReadCloser.Close()
-}
-
-func canRepeat(request *http.Request, err error) bool {
-	if request.Body != nil && request.Body != http.NoBody && request.GetBody == nil {
-		return false
+	if a.instance, err = service.pick(tried); err == nil && a.request.URL.Scheme == "https" {
+		a.base, err = service.pools.get(t, service.Resolver, a.instance.Address)
 	}
-	switch request.Method {
-	case "", http.MethodGet, http.MethodHead, http.MethodOptions:
-		return true
-	}
-	var failed *net.OpError
-	return errors.As(err, &failed) && failed.Op == "dial" || request.Header.Get("Idempotency-Key") != ""
+	return err
 }
 
-// resolver opens a resolver on the first request for a service, and evicts the least recently used resolver.
-func (t *Transport) resolver(ctx context.Context, service string) (*Resolver, error) {
+// service opens a resolver on the first request for a service, and evicts the least recently used resolver.
+func (t *Transport) service(ctx context.Context, name string) (*calledService, error) {
 	t.mu.Lock()
-	cached := t.resolvers[service]
-	if cached != nil && !isDone(cached.subscription.done) {
-		cached.used = time.Now()
+	known := t.services[name]
+	if known != nil && !isDone(known.subscription.done) {
+		known.used = time.Now()
 		t.mu.Unlock()
-		return cached.Resolver, nil
+		return known, nil
 	}
 	t.mu.Unlock()
-	opened, err := t.client.Resolver(ctx, service)
+	resolver, err := t.client.ResolverWith(ctx, name, ResolverOptions{Near: t.options.Near})
 	if err != nil {
 		return nil, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if cached = t.resolvers[service]; cached != nil { // A concurrent request was faster.
-		opened.Close()
-		return cached.Resolver, nil
+	if known = t.services[name]; known != nil { // A concurrent request was faster.
+		resolver.Close()
+		return known, nil
 	}
-	if t.resolvers[service] = (&cachedResolver{opened, time.Now()}); len(t.resolvers) > maxServices {
-		oldest := opened.service
-		for name, other := range t.resolvers {
-			if other.used.Before(t.resolvers[oldest].used) {
-				oldest = name
+	opened := &calledService{Resolver: resolver, used: time.Now()}
+	if t.services[name] = opened; len(t.services) > maxServices {
+		oldest := opened
+		for _, other := range t.services {
+			if other.used.Before(oldest.used) {
+				oldest = other
 			}
 		}
-		t.resolvers[oldest].Close()
-		delete(t.resolvers, oldest)
+		oldest.Close()
+		delete(t.services, oldest.service)
 	}
 	return opened, nil
 }

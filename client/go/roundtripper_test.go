@@ -2,15 +2,19 @@ package holdfast_test
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"sort"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"holdfast"
@@ -49,6 +53,9 @@ func TestTheTransportBalancesRequestsAndFollowsTheRegistry(t *testing.T) {
 	eventually(t, "only b receives requests", func() bool {
 		return bodyOf(caller.Do(request))[:1]+bodyOf(caller.Do(request))[:1] == "bb"
 	})
+	wantEqual(t, bodyOf(caller.Get("http://Web.Service.HOLDFAST.:81/")), "b Web.Service.HOLDFAST.:81/ ")
+	register(client, "WEB", "c", echo(t, "c"))
+	wantEqual(t, bodyOf(caller.Get("http://WEB.service.holdfast/"))[:1], "c")
 	wantEqual(t, bodyOf(caller.Get(echo(t, "direct")))[:6], "direct")
 	_, err := caller.Get("http://missing.service.holdfast/")
 	wantError(t, err, holdfast.ErrServiceNotFound)
@@ -85,6 +92,68 @@ func TestTheTransportRepeatsOnlyRequestsThatAreSafeToRepeat(t *testing.T) {
 	wantEqual(t, failures(http.MethodGet, "crashing"), 0)
 	wantEqual(t, failures(http.MethodPost, "crashing"), 1)
 	wantEqual(t, received.Load(), 2)
+}
+
+func TestAStreamedBodyIsSentAfterARefusedConnectionAndItsErrorsExcludeNothing(t *testing.T) {
+	const target = "http://web.service.holdfast/"
+	client := connect(t, at(holdfasttest.Start(t).Endpoint))
+	stopped := serve(t, nil)
+	register(client, "web", "stopped", stopped.URL)
+	for _, name := range []string{"a", "b", "c"} {
+		name := name
+		register(client, "web", name, serve(t, func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			fmt.Fprintf(w, "%s %s", name, body)
+		}).URL)
+	}
+	stopped.Close()
+	caller := http.Client{Transport: client.Transport(nil)}
+	wantSpread := func() {
+		seen := map[string]bool{}
+		for i := 0; i < 12; i++ {
+			body, writer := io.Pipe()
+			go func() { io.WriteString(writer, "order"); writer.Close() }()
+			seen[bodyOf(caller.Post(target, "text/plain", body))] = true
+		}
+		wantEqual(t, seen, map[string]bool{"a order": true, "b order": true, "c order": true})
+	}
+	wantSpread()
+	for i := 0; i < 12; i++ {
+		_, err := caller.Post(target, "text/plain", iotest.ErrReader(io.ErrUnexpectedEOF))
+		wantEqual(t, err != nil, true)
+		invalid := must(http.NewRequest(http.MethodGet, target, nil))
+		invalid.Header.Set("X-Name", "two\nlines")
+		_, err = caller.Do(invalid)
+		wantEqual(t, err != nil, true)
+	}
+	wantSpread()
+}
+
+func TestTLSKeepsHTTP2AndTheChecksOfTheBase(t *testing.T) {
+	const target = "https://my_web.service.holdfast/"
+	client := connect(t, at(holdfasttest.Start(t).Endpoint))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, r.Proto, " ", r.TLS.ServerName)
+	}))
+	server.EnableHTTP2 = true
+	server.StartTLS() // The certificate is valid for the address.
+	t.Cleanup(server.Close)
+	register(client, "my_web", "a", server.URL)
+	get := func(base http.RoundTripper, options holdfast.TransportOptions) (*http.Response, error) {
+		return (&http.Client{Transport: client.TransportWith(base, options)}).Get(target)
+	}
+	base := server.Client().Transport.(*http.Transport)
+	wantEqual(t, bodyOf(get(base, holdfast.TransportOptions{})), "HTTP/2.0 my_web.service.holdfast")
+	wantEqual(t, bodyOf(get(roundTripFunc(base.RoundTrip), holdfast.TransportOptions{})), "HTTP/2.0 ")
+	_, err := get(roundTripFunc(base.RoundTrip), holdfast.TransportOptions{RequireServiceName: true})
+	wantMessage(t, err, holdfast.ErrInvalidArgument, "RequireServiceName needs")
+
+	pinned, errNotPinned := base.Clone(), errors.New("not pinned")
+	pinned.TLSClientConfig.VerifyConnection = func(state tls.ConnectionState) error {
+		return fmt.Errorf("%d chain: %w", len(state.VerifiedChains), errNotPinned)
+	}
+	_, err = get(pinned, holdfast.TransportOptions{})
+	wantEqual(t, errors.Is(err, errNotPinned) && strings.Contains(err.Error(), "1 chain"), true)
 }
 
 type roundTripFunc func(*http.Request) (*http.Response, error)
@@ -131,13 +200,13 @@ func TestTheTransportAvoidsAHungInstance(t *testing.T) {
 		"a deadline":     failures(0, "/", func() context.Context { return within(t, limit) }),
 		"a hung body":    failures(limit, "/body", context.Background),
 	} {
-		if t.Logf("with %s, %d of 60 calls failed", name, count); count < 1 || count > 8 {
+		if t.Logf("with %s, %d of 60 calls failed", name, count); count < 3 || count > 8 {
 			t.Fail()
 		}
 	}
 	cancelled, cancel := context.WithCancel(background)
 	cancel()
-	wantEqual(t, failures(0, "/", func() context.Context { return cancelled }), 20) // No instance is excluded.
+	wantEqual(t, failures(0, "/", func() context.Context { return cancelled }), 60) // No attempt starts.
 }
 
 func TestAResolverReturnsAllPropertiesAndFiltersByTag(t *testing.T) {

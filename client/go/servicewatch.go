@@ -10,6 +10,8 @@ const (
 	// The cluster lists an instance as lost if its lease expired at most a minute before the last lease.
 	departureMemory = 2 * time.Minute
 	maxDepartures   = 10000
+	// How long members get to improve on a cache file without instances, during an outage that is already known.
+	briefMemberWait = 200 * time.Millisecond
 )
 
 // A serviceWatch updates a resolver. It belongs to the multiplexer while its watch is added, and otherwise to
@@ -38,6 +40,9 @@ type cachedInstances struct {
 // from the cache file or from any member.
 func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error {
 	c, ready := w.client, w.resolver.subscription.ready
+	if !isDone(ready) && w.cache != nil && w.cacheErr == nil && c.outages.hasFallenBack() {
+		return w.runAfterStaleStart(ctx, shorter(quorumWait/2, briefMemberWait))
+	}
 	first, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer time.AfterFunc(quorumWait, func() {
@@ -49,13 +54,17 @@ func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error 
 	if err := c.runWatch(first, &w.watch); first.Err() == nil || ctx.Err() != nil || isDenial(err) {
 		return err
 	}
-	if !isDone(ready) {
-		if err := w.startStale(ctx, quorumWait/2); err != nil {
+	return w.runAfterStaleStart(ctx, quorumWait/2)
+}
+
+func (w *serviceWatch) runAfterStaleStart(ctx context.Context, memberWait time.Duration) error {
+	if !isDone(w.resolver.subscription.ready) {
+		if err := w.startStale(ctx, memberWait); err != nil {
 			return err
 		}
 		w.watch.established = true
 	}
-	return c.runWatch(ctx, &w.watch)
+	return w.client.runWatch(ctx, &w.watch)
 }
 
 // startStale prefers the cache file to a member's list. If the file has no instances, the members get
@@ -76,7 +85,8 @@ func (w *serviceWatch) startStale(ctx context.Context, memberWait time.Duration)
 			return err
 		}
 	}
-	w.resolver.replace(instances)
+	w.client.outages.fallBack()
+	w.resolver.replace(instances, false)
 	w.resolver.freshness.confirmAt(currentAt)
 	w.resolver.subscription.setReady()
 	w.cache.logStart(currentAt)
@@ -85,7 +95,7 @@ func (w *serviceWatch) startStale(ctx context.Context, memberWait time.Duration)
 
 // loadCache adds the cached instances to the view without publishing them, because the first list from a member
 // may report them as lost.
-func (w *serviceWatch) loadCache() (instances []Instance, currentAt instant, ok bool) {
+func (w *serviceWatch) loadCache() (instances []Backend, currentAt instant, ok bool) {
 	if w.cache == nil {
 		return nil, instant{}, false
 	}
@@ -95,9 +105,10 @@ func (w *serviceWatch) loadCache() (instances []Instance, currentAt instant, ok 
 	}
 	w.view.reset(data.ClusterID)
 	for _, instance := range data.Instances {
-		w.view.listed[instance.ID] = instance
+		instances = append(instances, Backend{Instance: instance})
+		w.view.listed[instance.ID] = Backend{Instance: instance}
 	}
-	return data.Instances, currentAt, true
+	return instances, currentAt, true
 }
 
 // cacheContents is the cacheSource of the resolver.
@@ -135,8 +146,8 @@ func (w *serviceWatch) handle(e *event) error {
 	}
 	instances, complete := w.view.apply(e, time.Now())
 	if complete {
-		w.hasList = true
-		r.replace(instances)
+		w.hasList, w.watch.isStarting = true, false
+		r.replace(instances, len(w.view.listed) == 0 && len(instances) > 0)
 	}
 	isCurrent := w.hasList && w.hasLeader && !w.acceptsStale
 	if isCurrent && complete {
@@ -164,17 +175,17 @@ type serviceView struct {
 	pending      []wireChange
 	pendingBytes int
 	replaces     bool // the pending changes are the first batch of a watch
-	listed       map[string]Instance
+	listed       map[string]Backend
 	departed     map[string]departure // candidates for failing open
 }
 
 type departure struct {
-	instance Instance
+	instance Backend
 	at       time.Time
 }
 
 // apply returns the instances that should receive traffic if the event completes a batch.
-func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, complete bool) {
+func (v *serviceView) apply(e *event, now time.Time) (instances []Backend, complete bool) {
 	if e.name == "started" && (e.ClusterID != v.clusterID || v.listed == nil) {
 		v.reset(e.ClusterID)
 	}
@@ -191,7 +202,7 @@ func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, comp
 		if change.Removed {
 			v.depart(id, now)
 		} else {
-			v.listed[id] = change.Instance.instance()
+			v.listed[id] = change.Instance.backend()
 		}
 		if !change.Removed || change.Unroutable {
 			delete(v.departed, id)
@@ -202,7 +213,7 @@ func (v *serviceView) apply(e *event, now time.Time) (instances []Instance, comp
 }
 
 func (v *serviceView) reset(clusterID number) {
-	v.clusterID, v.listed, v.departed = clusterID, map[string]Instance{}, map[string]departure{}
+	v.clusterID, v.listed, v.departed = clusterID, map[string]Backend{}, map[string]departure{}
 }
 
 func (v *serviceView) depart(id string, now time.Time) {
@@ -212,10 +223,10 @@ func (v *serviceView) depart(id string, now time.Time) {
 	delete(v.listed, id)
 }
 
-func (v *serviceView) inUse(lost []string, now time.Time) (instances []Instance) {
+func (v *serviceView) inUse(lost []string, now time.Time) (instances []Backend) {
 	usable := v.listed
 	if len(usable) == 0 {
-		usable = map[string]Instance{}
+		usable = map[string]Backend{}
 		for _, id := range lost {
 			if gone, ok := v.departed[id]; ok {
 				usable[id] = gone.instance
@@ -228,7 +239,7 @@ func (v *serviceView) inUse(lost []string, now time.Time) (instances []Instance)
 		}
 	}
 	for _, id := range sortedKeys(usable) {
-		if hasTags(usable[id], v.tags) {
+		if hasTags(usable[id].Instance, v.tags) {
 			instances = append(instances, usable[id])
 		}
 	}

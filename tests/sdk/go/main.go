@@ -48,12 +48,14 @@ type item struct {
 }
 
 type request struct {
-	ID, Port, Weight, Permits          int
+	ID, Port, Permits                  int
 	Tasks, Locks, Workers, Count       int
 	Op, Key, Prefix, Name, Once, Type  string
 	Service, Instance, Address, Health string
 	Certs, CA, User, Run, Validate     string
-	Handle, Release                    *int
+	Zone, Near, URL, Method, Body      string
+	Metadata, Headers                  map[string]string
+	Handle, Release, Weight            *int
 	Endpoints, Also, Failing, Tags     []string
 	Discovery                          *bool
 	Try, Shared, Fail, Listen          bool
@@ -73,6 +75,9 @@ type request struct {
 	AtLeast      milliseconds  `json:"at_least_ms"`
 	Keep         *milliseconds `json:"keep_ms"`
 	Check        milliseconds  `json:"check_ms"`
+
+	OutlastOutages     bool `json:"outlast_outages"`
+	RequireServiceName bool `json:"require_service_name"`
 
 	ctx context.Context
 }

@@ -31,10 +31,12 @@ var operations = map[string]func(*call) (object, error){
 		return nil, c.opened().(*holdfast.Leadership).Proclaim(c.ctx, string(c.Value))
 	},
 
-	"register": register, "resolver": resolver, "pick": pick, "drain": drain,
+	"register": register, "resolver": resolver, "pick": pick, "drain": drain, "update": update,
+	"caller": caller, "call": callByName,
 	"is_stale": func(c *call) (object, error) {
 		resolver := c.opened().(*holdfast.Resolver)
-		return object{"stale": resolver.Stale(), "age_ms": resolver.Age().Milliseconds()}, nil
+		return object{"stale": resolver.Stale(), "age_ms": resolver.Age().Milliseconds(),
+			"last_known": resolver.LastKnown()}, nil
 	},
 	"set_health": func(c *call) (object, error) {
 		return nil, c.opened().(*holdfast.Registration).SetHealth(c.ctx, holdfast.Health(c.Health), "")
@@ -352,16 +354,30 @@ func observe(c *call) (object, error) {
 }
 
 func register(c *call) (object, error) {
-	registration, err := c.client.Register(c.ctx, c.Service,
-		holdfast.Instance{ID: c.Instance, Address: c.Address, Port: c.Port, Weight: c.Weight},
-		holdfast.RegisterOptions{TTL: c.TTL.duration(), CheckInterval: c.Check.duration(), Shared: c.Shared})
+	instance := holdfast.Instance{ID: c.Instance, Address: c.Address, Port: c.Port, Zone: c.Zone}
+	if c.Weight != nil {
+		instance.Weight = *c.Weight
+	}
+	registration, err := c.client.Register(c.ctx, c.Service, instance, holdfast.RegisterOptions{
+		TTL: c.TTL.duration(), CheckInterval: c.Check.duration(), Shared: c.Shared, OutlastOutages: c.OutlastOutages})
 	c.keep(registration)
 	return nil, err
 }
 
+func update(c *call) (object, error) {
+	var changes []holdfast.InstanceChange
+	if c.Weight != nil {
+		changes = append(changes, holdfast.SetWeight(*c.Weight))
+	}
+	if c.Metadata != nil {
+		changes = append(changes, holdfast.SetMetadata(c.Metadata))
+	}
+	return nil, c.opened().(*holdfast.Registration).Update(c.ctx, changes...)
+}
+
 func resolver(c *call) (object, error) {
 	opened, err := c.client.ResolverWith(c.ctx, c.Service,
-		holdfast.ResolverOptions{Tags: c.Tags, CacheFile: c.CacheFile})
+		holdfast.ResolverOptions{Tags: c.Tags, Near: c.Near, CacheFile: c.CacheFile})
 	if err == nil && c.Listen {
 		opened.OnChange(c.emitInstances)
 	}

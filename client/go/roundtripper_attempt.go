@@ -1,0 +1,223 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"os"
+	"sync"
+	"sync/atomic"
+)
+
+// A callAttempt sends a request to one instance, and records the outcome.
+type callAttempt struct {
+	request  *http.Request
+	resolver *Resolver
+	instance Instance
+	base     http.RoundTripper
+	body     *sentBody // nil if the request has no body
+
+	// The steps that the base has reported. A dial can continue after the request has received another connection.
+	accepted, dialed, startedTLS, connected atomic.Bool
+
+	outcome callOutcome // of a failed attempt
+}
+
+func (a *callAttempt) send(body io.ReadCloser) (*http.Response, error) {
+	routed := a.request.Clone(httptrace.WithClientTrace(a.request.Context(), &httptrace.ClientTrace{
+		GetConn:           func(string) { a.accepted.Store(true) },
+		DNSStart:          func(httptrace.DNSStartInfo) { a.dialed.Store(true) },
+		ConnectStart:      func(_, _ string) { a.dialed.Store(true) },
+		TLSHandshakeStart: func() { a.startedTLS.Store(true) },
+		GotConn:           func(httptrace.GotConnInfo) { a.connected.Store(true) },
+	}))
+	if routed.URL.Host, routed.Body = a.instance.HostPort(), body; body != nil && body != http.NoBody {
+		a.body = &sentBody{ReadCloser: body, length: routed.ContentLength}
+		routed.Body = a.body
+	}
+	if routed.Host == "" {
+		routed.Host = a.request.URL.Host
+	}
+	// net/http would repeat a sent request that has this header in its canonical spelling.
+	if values, ok := routed.Header["X-Idempotency-Key"]; ok {
+		delete(routed.Header, "X-Idempotency-Key")
+		routed.Header["x-idempotency-key"] = values
+	}
+	response, err := a.base.RoundTrip(routed)
+	if err != nil {
+		a.outcome = a.classify(err)
+		a.resolver.record(a.instance, a.outcome)
+		return nil, err
+	}
+	response.Request = a.request
+	_, isUpgraded := response.Body.(io.Writer) // The body of such a connection must remain an io.Writer.
+	switch {
+	case response.StatusCode >= 500:
+		a.resolver.record(a.instance, callFailed)
+	case isUpgraded, response.Body == nil, response.Body == http.NoBody:
+		a.resolver.record(a.instance, callSucceeded)
+	default:
+		response.Body = &receivedBody{ReadCloser: response.Body, attempt: a}
+	}
+	return response, nil
+}
+
+func (a *callAttempt) classify(err error) callOutcome {
+	if a.body != nil && a.body.isInvalid.Load() {
+		return callNotCounted
+	}
+	if abandonment(a.request) != nil {
+		if pool, ok := a.base.(*http.Transport); ok && pool.MaxConnsPerHost > 0 && !a.dialed.Load() &&
+			!a.connected.Load() {
+			return callNotCounted // The request waited for a full pool.
+		}
+		return callFailed
+	}
+	var operation *net.OpError
+	var systemCall *os.SyscallError
+	var network net.Error
+	switch {
+	case errors.As(err, &systemCall) && systemCall.Syscall == "socket": // This process has no descriptor left.
+		return callNotCounted
+	case errors.As(err, &operation) && operation.Op == "proxyconnect":
+		return callNotCounted
+	case operation != nil && operation.Op == "dial":
+		return callUnreachable
+	case a.accepted.Load(), a.connected.Load(), errors.As(err, &network), errors.Is(err, io.EOF):
+		return callFailed
+	}
+	return callNotCounted // The base has rejected the request.
+}
+
+// mayRepeat takes a retry from the budget if the failure needs one.
+func (a *callAttempt) mayRepeat() bool {
+	switch {
+	case a.outcome == callNotCounted, abandonment(a.request) != nil:
+		return false
+	case a.body != nil && a.request.GetBody == nil && !a.body.isIntact():
+		return false
+	case a.outcome == callUnreachable:
+		return true
+	}
+	failedInHandshake := a.startedTLS.Load() && !a.connected.Load()
+	return (failedInHandshake || isIdempotent(a.request)) && a.resolver.takeRetry()
+}
+
+// nextBody returns the body of the next attempt, after mayRepeat has returned true.
+func (a *callAttempt) nextBody() (io.ReadCloser, error) {
+	if a.body == nil || a.request.GetBody == nil {
+		return a.request.Body, nil
+	}
+	a.body.release()
+	return a.request.GetBody()
+}
+
+func isIdempotent(request *http.Request) bool {
+	switch request.Method {
+	case "", http.MethodGet, http.MethodHead, http.MethodOptions:
+		return true
+	}
+	_, hasKey := request.Header["Idempotency-Key"]
+	return hasKey
+}
+
+// abandonment returns why the caller has given up, or nil. http.Client.Timeout sets a deadline, but can close
+// request.Cancel before the context ends.
+func abandonment(request *http.Request) error {
+	if isOverdue(request.Context()) {
+		return context.DeadlineExceeded
+	}
+	//lint:ignore SA1019 Callers can still cancel a request with this field.
+	if isDone(request.Cancel) {
+		return context.Canceled
+	}
+	return request.Context().Err()
+}
+
+// A sentBody detects the errors of a request's body. It also postpones the closing of an unread body until
+// release is called, so that another attempt can send a body that has no GetBody.
+type sentBody struct {
+	io.ReadCloser
+	length, read int64
+	isInvalid    atomic.Bool // reading has failed, or the body does not have the declared length
+
+	mu                   sync.Mutex
+	isReleased, isClosed bool
+}
+
+func (b *sentBody) Read(p []byte) (int, error) {
+	b.release()
+	n, err := b.ReadCloser.Read(p)
+	b.read += int64(n)
+	hasWrongLength := b.length > 0 && (b.read > b.length || err == io.EOF && b.read < b.length)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if (hasWrongLength || err != nil && err != io.EOF) && !b.isClosed { // Closing interrupts a read.
+		b.isInvalid.Store(true)
+	}
+	return n, err
+}
+
+func (b *sentBody) Close() error {
+	b.mu.Lock()
+	b.isClosed = true
+	isReleased := b.isReleased
+	b.mu.Unlock()
+	if isReleased {
+		return b.ReadCloser.Close()
+	}
+	return nil
+}
+
+// release completes a postponed Close. It accepts a nil body.
+func (b *sentBody) release() {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	mustClose := b.isClosed && !b.isReleased
+	b.isReleased = true
+	b.mu.Unlock()
+	if mustClose {
+		b.ReadCloser.Close()
+	}
+}
+
+// isIntact reports whether the base has closed the body without reading from it.
+func (b *sentBody) isIntact() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.isClosed && !b.isReleased
+}
+
+// A receivedBody records the outcome when the response ends, because an instance can fail after the header.
+type receivedBody struct {
+	io.ReadCloser
+	attempt  *callAttempt
+	recorded atomic.Bool
+}
+
+func (b *receivedBody) Read(p []byte) (int, error) {
+	isInTime := abandonment(b.attempt.request) == nil // A slow reader is not the fault of the instance.
+	n, err := b.ReadCloser.Read(p)
+	if err != nil && err != io.EOF && isInTime && abandonment(b.attempt.request) != context.Canceled {
+		b.record(callFailed)
+	} else if err != nil {
+		b.record(callSucceeded)
+	}
+	return n, err
+}
+
+func (b *receivedBody) Close() error {
+	b.record(callSucceeded)
+	return b.ReadCloser.Close()
+}
+
+func (b *receivedBody) record(outcome callOutcome) {
+	if !b.recorded.Swap(true) {
+		b.attempt.resolver.record(b.attempt.instance, outcome)
+	}
+}
