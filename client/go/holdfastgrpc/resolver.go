@@ -8,8 +8,10 @@ import (
 	"math/rand"
 	"net/url"
 	"path/filepath"
+	"sync"
 	"time"
 
+	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/resolver"
 
 	"holdfast"
@@ -18,12 +20,18 @@ import (
 const (
 	minPause = 250 * time.Millisecond
 	maxPause = 4 * time.Second
+
+	maxLastLists = 256
+	// A connection waits this long for a current list before it uses the last list, which may be old.
+	currentListWait = 500 * time.Millisecond
 )
 
 // Options configures all targets of a builder.
 type Options struct {
 	// Tags selects the instances that have all these tags.
 	Tags []string
+	// Near is the caller's zone, for targets without the parameter near. Only the nearest instances are used.
+	Near string
 	// PortName selects a port from Instance.Ports, and skips instances without that port. The default is
 	// Instance.Port.
 	PortName string
@@ -36,12 +44,51 @@ type Options struct {
 // resolver.Register. Keep the client open for as long as the gRPC connections are in use.
 func NewBuilder(client *holdfast.Client, options Options) resolver.Builder {
 	options.Tags = append([]string(nil), options.Tags...)
-	return &builder{client, options}
+	return &builder{client: client, options: options}
 }
 
 type builder struct {
 	client  *holdfast.Client
 	options Options
+
+	// gRPC closes the resolver of an idle connection, and builds another resolver for the next call. The builder
+	// keeps the last lists for that call, but no watches, because a closed connection looks like an idle one.
+	mu        sync.Mutex
+	lastLists []lastList // the newest comes last
+}
+
+type lastList struct {
+	query     query
+	instances []holdfast.Backend
+}
+
+// remember forgets the query if the list is empty.
+func (b *builder) remember(q query, instances []holdfast.Backend) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var kept []lastList
+	for _, list := range b.lastLists {
+		if list.query != q {
+			kept = append(kept, list)
+		}
+	}
+	if len(instances) > 0 {
+		kept = append(kept, lastList{q, instances})
+	}
+	if b.lastLists = kept; len(kept) > maxLastLists {
+		b.lastLists = kept[1:]
+	}
+}
+
+func (b *builder) recall(q query) []holdfast.Backend {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, list := range b.lastLists {
+		if list.query == q {
+			return list.instances
+		}
+	}
+	return nil
 }
 
 func (*builder) Scheme() string { return "holdfast" }
@@ -49,31 +96,28 @@ func (*builder) Scheme() string { return "holdfast" }
 // Build does not wait for the cluster, so an outage cannot make the creation of a connection fail.
 func (b *builder) Build(target resolver.Target, conn resolver.ClientConn,
 	_ resolver.BuildOptions) (resolver.Resolver, error) {
-	service := textOf(target.Endpoint)
-	if service == "" {
-		return nil, errors.New("holdfast: the target has no service; use holdfast:///SERVICE, with three slashes")
+	q, err := parseTarget(target, b.options.Near)
+	if err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &watcher{b, service, conn, cancel, rand.New(rand.NewSource(time.Now().UnixNano()))}
+	w := &watcher{builder: b, query: q, conn: conn, cancel: cancel, book: addressBook{},
+		random: rand.New(rand.NewSource(time.Now().UnixNano()))}
 	go w.run(ctx)
 	return w, nil
-}
-
-// textOf reads Target.Endpoint, which is a field in old versions of gRPC and a method in current versions.
-func textOf[T string | func() string](endpoint T) string {
-	if method, ok := any(endpoint).(func() string); ok {
-		return method()
-	}
-	return any(endpoint).(string)
 }
 
 // A watcher passes the instances of one service to one gRPC connection.
 type watcher struct {
 	*builder
-	service string
-	conn    resolver.ClientConn
-	cancel  context.CancelFunc
-	random  *rand.Rand // In Go 1.19, the global source has the same seed in every process.
+	query
+	conn   resolver.ClientConn
+	cancel context.CancelFunc
+
+	updating sync.Mutex // guards the following fields, and orders the updates of conn
+	hasList  bool
+	book     addressBook
+	random   *rand.Rand // In Go 1.19, the global source has the same seed in every process.
 }
 
 // ResolveNow does nothing, because the cluster pushes every change.
@@ -83,16 +127,35 @@ func (*watcher) ResolveNow(resolver.ResolveNowOptions) {}
 func (w *watcher) Close() { w.cancel() }
 
 func (w *watcher) run(ctx context.Context) {
-	if instances := w.open(ctx); instances != nil {
-		defer instances.Close()
-		instances.OnChange(w.update)
-		<-ctx.Done()
+	fallback := time.AfterFunc(currentListWait, func() { w.useLastList() })
+	instances := w.open(ctx)
+	if fallback.Stop(); instances == nil {
+		return
 	}
+	defer instances.Close()
+	instances.OnBackends(func(list []holdfast.Backend) {
+		w.updating.Lock()
+		defer w.updating.Unlock()
+		w.remember(w.query, list)
+		w.update(list)
+	})
+	<-ctx.Done()
+}
+
+// useLastList reports whether the connection has a list.
+func (w *watcher) useLastList() bool {
+	w.updating.Lock()
+	defer w.updating.Unlock()
+	if last := w.recall(w.query); !w.hasList && last != nil {
+		grpclog.Warningf("holdfast: the cluster has not responded; using the last list of service %q", w.service)
+		w.update(last)
+	}
+	return w.hasList
 }
 
 // open retries until the first list arrives. It returns nil if ctx ends or a retry cannot succeed.
 func (w *watcher) open(ctx context.Context) *holdfast.Resolver {
-	options := holdfast.ResolverOptions{Tags: w.options.Tags}
+	options := holdfast.ResolverOptions{Tags: w.options.Tags, Near: w.near}
 	if w.options.CacheDir != "" {
 		options.CacheFile = filepath.Join(w.options.CacheDir, url.QueryEscape(w.service)+".cache")
 	}
@@ -101,12 +164,17 @@ func (w *watcher) open(ctx context.Context) *holdfast.Resolver {
 		if err == nil || ctx.Err() != nil {
 			return instances
 		}
-		w.conn.ReportError(err)
+		if !errors.Is(err, holdfast.ErrUnavailable) {
+			w.discardLastList()
+		}
+		if !w.useLastList() {
+			w.conn.ReportError(err)
+		}
 		if errors.Is(err, holdfast.ErrClosed) || errors.Is(err, holdfast.ErrInvalidArgument) {
 			return nil
 		}
 		select {
-		case <-time.After(pause/2 + time.Duration(w.random.Int63n(int64(pause/2)))):
+		case <-time.After(w.jitter(pause)):
 		case <-ctx.Done():
 			return nil
 		}
@@ -116,8 +184,26 @@ func (w *watcher) open(ctx context.Context) *holdfast.Resolver {
 	}
 }
 
-func (w *watcher) update(instances []holdfast.Instance) {
-	list := addresses(instances, w.options.PortName)
+// discardLastList is called after a rejection, so that the last list cannot replace a revoked permission.
+func (w *watcher) discardLastList() {
+	w.updating.Lock()
+	defer w.updating.Unlock()
+	if w.remember(w.query, nil); w.hasList {
+		w.hasList = false
+		w.conn.UpdateState(resolver.State{})
+	}
+}
+
+func (w *watcher) jitter(d time.Duration) time.Duration {
+	w.updating.Lock()
+	defer w.updating.Unlock()
+	return d/2 + time.Duration(w.random.Int63n(int64(d/2)))
+}
+
+// update requires w.updating.
+func (w *watcher) update(instances []holdfast.Backend) {
+	w.hasList = true
+	list := w.book.update(incarnations(instances, w.options.PortName), w.serverName)
 	// With the default policy, pick_first, all clients would otherwise connect to the same instance.
 	w.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	// Current versions of gRPC return an error here to request another lookup, which a watch does not need.
@@ -128,25 +214,4 @@ func (w *watcher) update(instances []holdfast.Instance) {
 		w.conn.ReportError(fmt.Errorf("holdfast: no instance of service %q has a port named %q", w.service,
 			w.options.PortName))
 	}
-}
-
-// addresses includes instances with weight 0 only if no other instance is available, as Resolver.Pick does.
-func addresses(instances []holdfast.Instance, portName string) []resolver.Address {
-	var active, standby []resolver.Address
-	for _, instance := range instances {
-		if portName != "" {
-			if instance.Port = instance.Ports[portName]; instance.Port == 0 {
-				continue
-			}
-		}
-		if address := (resolver.Address{Addr: instance.HostPort()}); instance.Weight > 0 {
-			active = append(active, address)
-		} else {
-			standby = append(standby, address)
-		}
-	}
-	if len(active) == 0 {
-		return standby
-	}
-	return active
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
@@ -49,21 +51,35 @@ func connect(t *testing.T, endpoint string, limit time.Duration) *holdfast.Clien
 	return client
 }
 
-// serve starts and registers a gRPC server.
-func serve(t *testing.T, client *holdfast.Client, id, tag string) (address string, _ *holdfast.Registration) {
-	listener, server := must(net.Listen("tcp", "127.0.0.1:0")), grpc.NewServer()
+// listen starts a gRPC server.
+func listen(t *testing.T, address string) (holdfast.Instance, *grpc.Server) {
+	listener, server := must(net.Listen("tcp", address)), grpc.NewServer()
 	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
-	instance := holdfast.Instance{ID: id, Address: "127.0.0.1", Port: listener.Addr().(*net.TCPAddr).Port,
-		Tags: []string{tag}}
-	options := holdfast.RegisterOptions{TTL: timeout}
-	return instance.HostPort(), must(client.Register(context.Background(), "orders", instance, options))
+	return holdfast.Instance{ID: "a", Address: "127.0.0.1", Port: listener.Addr().(*net.TCPAddr).Port}, server
+}
+
+func register(client *holdfast.Client, instance holdfast.Instance) *holdfast.Registration {
+	return must(client.Register(context.Background(), "orders", instance, holdfast.RegisterOptions{TTL: timeout}))
+}
+
+// serve starts and registers a gRPC server. The label is its tag and its zone.
+func serve(t *testing.T, client *holdfast.Client, id, label string) (address string, _ *holdfast.Registration) {
+	instance, _ := listen(t, "127.0.0.1:0")
+	instance.ID, instance.Tags, instance.Zone = id, []string{label}, label
+	return instance.HostPort(), register(client, instance)
 }
 
 func dial(t *testing.T, client *holdfast.Client, options Options) *grpc.ClientConn {
-	conn := must(grpc.Dial("holdfast:///orders", grpc.WithResolvers(NewBuilder(client, options)),
+	return dialTarget(t, NewBuilder(client, options), "holdfast:///orders")
+}
+
+// dialTarget sets a backoff that outlasts the test, so only the resolver can cause another connection attempt.
+func dialTarget(t *testing.T, builder resolver.Builder, target string) *grpc.ClientConn {
+	conn := must(grpc.Dial(target, grpc.WithResolvers(builder),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "round_robin"}`),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Hour, MaxDelay: time.Hour}}),
 		grpc.WithInsecure(), grpc.WithNoProxy()))
 	t.Cleanup(func() { conn.Close() })
 	return conn
@@ -134,14 +150,80 @@ func TestAConnectionKeepsTryingAndStartsFromTheCacheDuringAnOutage(t *testing.T)
 	must(os.Stat(filepath.Join(options.CacheDir, "orders.cache")))
 }
 
-func TestAddressesUseTheNamedPortAndPreferWeightedInstances(t *testing.T) {
-	instances := []holdfast.Instance{
-		{Address: "a", Port: 1, Weight: 1, Ports: map[string]int{"grpc": 2}},
-		{Address: "::1", Port: 3, Ports: map[string]int{"grpc": 4, "admin": 5}},
+func TestCallsRecoverWhenACrashedInstanceReturnsAtItsAddress(t *testing.T) {
+	client := connect(t, holdfasttest.Start(t).Endpoint, timeout)
+	instance, server := listen(t, "127.0.0.1:0")
+	register(client, instance)
+	conn := dial(t, client, Options{})
+	awaitServers(t, conn, instance.HostPort())
+	server.Stop()
+	awaitError(t, conn, "connection refused")
+	listen(t, instance.HostPort())
+	register(client, instance)
+	awaitServers(t, conn, instance.HostPort())
+}
+
+// A second connection builds a second resolver, as a connection of current gRPC does after it has been idle.
+func TestTheListSurvivesAClosedResolverDuringAnOutage(t *testing.T) {
+	server := holdfasttest.Start(t)
+	address, _ := serve(t, connect(t, server.Endpoint, 5*time.Second), "a", "v1")
+	builder := NewBuilder(connect(t, server.Endpoint, time.Second), Options{})
+	conn := dialTarget(t, builder, "holdfast:///orders")
+	awaitServers(t, conn, address)
+	server.Stop()
+	conn.Close()
+	if got := call(dialTarget(t, builder, "holdfast:///orders")); got != address {
+		t.Errorf("the first call returned %q", got)
 	}
+}
+
+func TestTheBuilderRemembersOnlyTheNewestLists(t *testing.T) {
+	var b builder
+	for i := 0; i <= maxLastLists; i++ {
+		b.remember(query{service: fmt.Sprint(i)}, make([]holdfast.Backend, 1))
+	}
+	if len(b.lastLists) != maxLastLists || b.recall(query{service: "0"}) != nil || b.recall(query{service: "1"}) == nil {
+		t.Errorf("the builder has the wrong %d lists", len(b.lastLists))
+	}
+}
+
+func TestATargetSelectsTheNearestZone(t *testing.T) {
+	client := connect(t, holdfasttest.Start(t).Endpoint, timeout)
+	near, registration := serve(t, client, "near", "eu-1a")
+	next, _ := serve(t, client, "next", "eu-1b")
+	far, _ := serve(t, client, "far", "us-1a")
+	builder := NewBuilder(client, Options{Near: "us-1a"})
+	awaitServers(t, dialTarget(t, builder, "holdfast:///orders"), far)
+	conn := dialTarget(t, builder, "holdfast:///orders?near=eu-1a")
+	awaitServers(t, conn, near)
+	must(0, registration.Close(context.Background()))
+	awaitServers(t, conn, next)
+}
+
+func TestBadParametersAreErrors(t *testing.T) {
+	for parameters, want := range map[string]string{"zone=a": `unknown parameter "zone"`, "near=a&near=b": "more than one",
+		"near=%zz": "malformed"} {
+		_, err := grpc.Dial("holdfast:///orders?"+parameters, grpc.WithResolvers(NewBuilder(nil, Options{})),
+			grpc.WithInsecure())
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got the error %v", parameters, err)
+		}
+	}
+	if got := parametersOf(struct{ URL url.URL }{url.URL{RawQuery: "near=a"}}); got != "near=a" {
+		t.Errorf("a target of current gRPC has the parameters %q", got)
+	}
+}
+
+func TestAddressesUseTheNamedPortPreferWeightedInstancesAndStayEqual(t *testing.T) {
+	instances := []holdfast.Backend{
+		{Instance: holdfast.Instance{Address: "a", Port: 1, Weight: 1, Ports: map[string]int{"grpc": 2}}},
+		{Instance: holdfast.Instance{Address: "::1", Port: 3, Ports: map[string]int{"grpc": 4, "admin": 5}}, Proximity: 1},
+	}
+	book := addressBook{}
 	for portName, want := range map[string]string{"": "a:1", "grpc": "a:2", "admin": "[::1]:5"} {
-		if got := addresses(instances, portName); len(got) != 1 || got[0].Addr != want {
-			t.Errorf("port %q: got %v, want %s", portName, got, want)
+		got, again := book.update(incarnations(instances, portName), ""), book.update(incarnations(instances, portName), "")
+		if len(got) != 1 || got[0].Addr != want || again[0] != got[0] || len(book) != 1 {
+			t.Errorf("port %q: got %v and %v, want %s", portName, got, again, want)
 		}
 	}
 }
