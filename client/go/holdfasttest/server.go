@@ -10,21 +10,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"holdfast"
 )
 
-const timeout = time.Minute
+const (
+	timeout     = time.Minute
+	stopTimeout = 10 * time.Second
+)
 
 // Options configures a Server.
 type Options struct {
 	// Binary is holdfastd or its directory. The default is HOLDFAST_BIN, or else holdfastd in PATH.
 	Binary string
-	// Args are additional arguments for holdfastd.
+	// Args are additional arguments for "holdfastd --dev", which rejects data and cluster options.
 	Args []string
 }
 
@@ -38,7 +41,7 @@ type Server struct {
 }
 
 // Start starts a server with an empty data directory, and waits until the server is ready. The server stops
-// when the test ends. It ignores the HOLDFAST_* variables.
+// when the test ends. It ignores the HOLDFAST_* variables. Start needs holdfastd 0.6.0 or later.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return StartWith(t, Options{})
@@ -47,16 +50,15 @@ func Start(t testing.TB) *Server {
 // StartWith is like Start, but accepts options.
 func StartWith(t testing.TB, options Options) *Server {
 	t.Helper()
-	args := []string{"--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0"}
-	s := &Server{process: exec.Command(findBinary(options.Binary), append(args, options.Args...)...),
+	s := &Server{process: exec.Command(findBinary(options.Binary), append([]string{"--dev"}, options.Args...)...),
 		exited: make(chan struct{})}
-	s.process.Env = []string{}
-	for _, variable := range os.Environ() {
-		if !strings.HasPrefix(variable, "HOLDFAST_") {
-			s.process.Env = append(s.process.Env, variable)
-		}
+	log, err := os.Create(filepath.Join(t.TempDir(), "holdfastd.log"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	log, err := s.process.StderrPipe()
+	defer log.Close()
+	s.process.Stderr = log
+	output, err := s.process.StdoutPipe()
 	if err == nil {
 		err = s.process.Start()
 	}
@@ -64,17 +66,18 @@ func StartWith(t testing.TB, options Options) *Server {
 		t.Fatalf("cannot start holdfastd: %v; add it to PATH, or set HOLDFAST_BIN to its directory", err)
 	}
 	t.Cleanup(s.Stop)
-	deadline := time.AfterFunc(timeout, s.Stop)
-	defer deadline.Stop()
-	endpoint, startup := awaitReady(log)
+	defer time.AfterFunc(timeout, s.Stop).Stop()
+	line, err := bufio.NewReader(output).ReadString('\n')
 	go func() {
 		defer close(s.exited)
-		_, _ = io.Copy(io.Discard, log)
-		_ = s.process.Wait() // Stop kills the process, so its status is always an error.
+		_ = s.process.Wait() // A test notices an early exit through its clients.
 	}()
-	if s.Endpoint = endpoint; endpoint == "" {
-		t.Fatalf("holdfastd exited or was not ready within %v:\n%s", timeout, startup)
+	if err != nil {
+		text, _ := os.ReadFile(log.Name())
+		t.Fatalf("holdfastd --dev exited or was not ready within %v; holdfasttest needs holdfastd 0.6.0 or later:\n%s",
+			timeout, text)
 	}
+	s.Endpoint = strings.TrimSpace(line)
 	return s
 }
 
@@ -88,21 +91,13 @@ func findBinary(path string) string {
 	return path
 }
 
-var readyLine = regexp.MustCompile(`event=ready .*\bendpoint=(\S+)`)
-
-func awaitReady(log io.Reader) (endpoint, startup string) {
-	for lines := bufio.NewScanner(io.LimitReader(log, 1<<20)); lines.Scan(); {
-		if match := readyLine.FindStringSubmatch(lines.Text()); match != nil {
-			return match[1], ""
-		}
-		startup += lines.Text() + "\n"
-	}
-	return "", startup
-}
-
-// Stop kills the server. Call it to test an outage.
+// Stop stops the server, which deletes its data. Call Stop to test an outage.
 func (s *Server) Stop() {
-	_ = s.process.Process.Kill() // fails only if the server has already exited
+	kill := func() { _ = s.process.Process.Kill() } // fails only if the server has already exited
+	if s.process.Process.Signal(syscall.SIGTERM) != nil {
+		kill()
+	}
+	defer time.AfterFunc(stopTimeout, kill).Stop()
 	<-s.exited
 }
 
