@@ -4,7 +4,7 @@ from __future__ import annotations
 import math
 import threading
 import weakref
-from collections.abc import Callable, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Container, Coroutine, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, TypeVar, cast
 
@@ -16,6 +16,7 @@ from ._keys import KeyView
 from ._locks import Hold
 from ._model import Compare, Instance, Json, Step, TransactionResult, transaction_json
 from ._options import Path
+from ._rotation import Key
 from ._runtime import Loop, logger
 from ._services import Registrar, ServiceView
 from ._settings import Snapshot, TypedMapping, ValidatedSnapshot
@@ -234,6 +235,10 @@ class BaseRegistration(Handle[Registrar]):
         if end := self._resource.end:
             raise rejected(end.code, f"{end.message}: {ONE_BLOCK}")
 
+    def _updating(self, changes: Json) -> Operation[None]:
+        registrar = self._resource
+        return Operation(registrar.core, partial(registrar.update, changes), is_write=True)
+
     @property
     def is_registered(self) -> bool:
         """False while the instance is missing or its lease may have expired."""
@@ -247,6 +252,11 @@ class BaseResolver(Handle[ServiceView]):
     def instances(self) -> tuple[Instance, ...]:
         """The instances that receive traffic. If all leases have expired, these are the last known instances."""
         return self._resource.state.instances
+
+    @property
+    def last_known(self) -> bool:
+        """True while the resolver uses the last known instances, because the leases of all instances have expired."""
+        return self._resource.state.is_last_known
 
     @property
     def age(self) -> float:
@@ -263,15 +273,18 @@ class BaseResolver(Handle[ServiceView]):
         """Reports a connection error or a timeout. `pick()` avoids the instance for a while, unless all have failed."""
         if not isinstance(instance, Instance):
             raise invalid(f"report_failure needs the Instance that pick() returned, not {type(instance).__name__}")
-        self._resource.state.report_failure(instance)
+        self._resource.state.record(instance, "unreachable")
 
     def pick(self) -> Instance:
         """Chooses an instance by weight, from memory. Without an instance, the error is "service_not_found"."""
+        return self._pick(())
+
+    def _pick(self, tried: Container[Key]) -> Instance:
         self._resource.core.current()  # for a fork that ran no hooks
         rotation = self._resource.state
         if not rotation.instances:
             raise rejected("service_not_found", f"the service {self._resource.service!r} has no routable instance")
-        return rotation.pick()
+        return rotation.pick(tried)
 
 
 def replaces(error: BaseException | None) -> bool:
@@ -283,15 +296,26 @@ def deadline_after(timeout: float | None) -> float:
     return math.inf if timeout is None else now() + seconds("timeout", timeout)
 
 
+def properties_json(weight: int | None, tags: Iterable[str] | None, metadata: Mapping[str, str] | None,
+                    zone: str | None, version: str | None) -> Json:
+    """Returns the properties that a running instance can change, without those that are None."""
+    if not isinstance(metadata, Mapping | None):
+        raise invalid(f'metadata must be a mapping, such as {{"stage": "canary"}}, not {type(metadata).__name__}')
+    pairs = None if metadata is None else [{"key": key, "value": value} for key, value in metadata.items()]
+    properties = {"weight": weight, "tags": None if tags is None else names("tags", tags), "metadata": pairs,
+                  "zone": zone, "version": version}
+    return {name: value for name, value in properties.items() if value is not None}
+
+
 def instance_json(instance_id: str, address: str, port: int, weight: int, tags: Iterable[str],
                   metadata: Mapping[str, str] | None, ports: Mapping[str, int] | None, zone: str, version: str,
                   strict_health: bool, check_ttl: float | None) -> Json:
     if address in ("0.0.0.0", "::"):
         raise invalid(f"clients cannot connect to {address}: register an address of this machine")
-    instance = {"id": instance_id, "address": address, "port": port, "weight": weight, "tags": names("tags", tags),
-                "metadata": [{"key": key, "value": value} for key, value in (metadata or {}).items()],
+    instance = {"id": instance_id, "address": address, "port": port,
+                **properties_json(weight, tags, metadata or {}, zone, version),
                 "ports": [{"name": name, "port": number} for name, number in (ports or {}).items()],
-                "zone": zone, "version": version, "strictHealth": flag("strict_health", strict_health)}
+                "strictHealth": flag("strict_health", strict_health)}
     if check_ttl is not None:
         instance["check"] = {"kind": "ttl", "intervalMs": milliseconds(seconds("check_ttl", check_ttl, minimum=0.1))}
     return instance

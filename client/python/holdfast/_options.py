@@ -16,8 +16,9 @@ from ._values import trimmed
 T = TypeVar("T")
 Path = Union[str, "os.PathLike[str]"]
 _MAX_SECRET_BYTES = 1024
-_ENDPOINT = re.compile(r"(?:https?://)?(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|((?:[\w-]{1,63}\.)*[\w-]{1,63}\.?))"
-                       r":(\d{1,5})/?", re.ASCII | re.IGNORECASE)
+_ENDPOINT = re.compile(r"(?:(https?)://)?(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|((?:[\w-]{1,63}\.)*[\w-]{1,63}\.?))"
+                       r"(?::(\d{1,5}))?/?", re.ASCII | re.IGNORECASE)
+_SCHEME_PORTS = {"http": 80, "https": 443}
 
 
 def variable(name: str, parse: Callable[[str], T]) -> T | None:
@@ -41,10 +42,11 @@ def parse_address(text: str) -> Address:
     if "@" in text:
         raise invalid("an endpoint must not contain credentials: pass user and password instead")
     match = _ENDPOINT.fullmatch(text)
-    if not match or not 0 < int(match[3]) < 65536:
-        raise invalid(f"the endpoint {text[:60]!r} is not HOST:PORT with a port from 1 to 65535, "
-                      "such as 127.0.0.1:2379 or [::1]:2379")
-    return Address(match[1] or match[2], int(match[3]))
+    port = int(match[4] or _SCHEME_PORTS.get((match[1] or "").lower(), 0)) if match else 0
+    if not match or not 0 < port < 65536:
+        raise invalid(f"the endpoint {text[:60]!r} is not HOST:PORT with a port from 1 to 65535, or a URL, "
+                      "such as 127.0.0.1:2379, [::1]:2379 or https://holdfast.example.com")
+    return Address(match[2] or match[3], port)
 
 
 def split_endpoints(endpoints: str | Iterable[str] | None) -> list[str]:

@@ -16,6 +16,7 @@ class Outage:
         self.last_error = ""
         self.last_success = -math.inf
         self.pauses = Pauses()
+        self.was_awaited = False  # A start has waited for this outage, so later starts use their fallbacks immediately.
         self._warn = warn
         self._notify = notify
         self._start: float | None = None
@@ -24,8 +25,12 @@ class Outage:
 
     def inherit(self, parent: Outage) -> None:
         """A child that was forked during a reported outage must report the end of that outage."""
+        self.was_awaited = parent.was_awaited
         if parent._is_logged:
             self._start, self._is_logged = parent._start, True
+
+    def describe(self) -> str:
+        return self.last_error or "no member with a leader has responded"
 
     def record_failure(self, error: str) -> None:
         self.last_error = error
@@ -48,7 +53,7 @@ class Outage:
 
     def end(self) -> None:
         """Call this only for a response that shows that the cluster has a leader."""
-        self.last_success = now()
+        self.last_success, self.was_awaited = now(), False
         if self._start is None:
             return
         self.pauses.shorten()

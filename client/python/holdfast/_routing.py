@@ -1,14 +1,27 @@
-"""The rules that the transports for httpx and requests share: service hosts, their resolvers, and retries."""
+"""The rules that the transports for httpx and requests share: service hosts, their resolvers, and attempts.
+
+docs/internals/client-routing.md specifies the rules.
+"""
 from __future__ import annotations
 
 import collections
 import contextlib
-from collections.abc import Container, Iterable
+import ipaddress
+import ssl
+import sys
+from collections.abc import Container, Iterable, Iterator
+from typing import Literal
 
 from ._errors import invalid, rejected
 from ._front import BaseResolver
+from ._model import Instance
+from ._rotation import Key, Outcome, key_of
+from ._values import flag
 
-MAX_ATTEMPTS = 3
+Stage = Literal["connect", "handshake", "exchange"]  # In the exchange, the request may have been sent.
+_MAX_ATTEMPTS = 3
+_MAX_CAUSES = 16
+_NAME_MISMATCHES = (62, 64)  # X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH
 _SUFFIX = ".service.holdfast"
 _MAX_SERVICES = 256
 
@@ -58,3 +71,112 @@ class Resolvers:
 
     def clear(self) -> None:
         self._opened.clear()
+
+
+class TlsPolicy:
+    """The names that a transport accepts in a certificate."""
+
+    def __init__(self, require_service_name: bool, can_verify_name: bool, suitable_base: str) -> None:
+        self.can_verify_name = can_verify_name
+        self._requires_name = flag("require_service_name", require_service_name)
+        if require_service_name and not can_verify_name:
+            raise invalid(f"require_service_name needs a base that can verify the name: pass {suitable_base}")
+
+    def names(self, service: str, address: str) -> list[str]:
+        """Returns the names in the order in which handshakes try them."""
+        name = service.lower() + _SUFFIX
+        if self._requires_name:
+            return [name]
+        if not self.can_verify_name:
+            return [address]
+        try:
+            ipaddress.ip_address(address)
+        except ValueError:
+            return [address, name]
+        return [name, address]
+
+
+class Attempts:
+    """The attempts of one request. `tls` is None for plain HTTP.
+
+    A handshake of the ssl module verifies one name. If the certificate lacks that name, the same attempt connects
+    again with the other name, and later requests to the instance start with that name.
+    """
+
+    def __init__(self, resolver: BaseResolver, tls: TlsPolicy | None, is_repeatable: bool) -> None:
+        self.instance: Instance
+        self.is_reading_body = False  # An error or a cancellation is then not the fault of the instance.
+        self._resolver = resolver
+        self._view = resolver._resource
+        self._tls = tls
+        self._is_repeatable = is_repeatable
+        self._tried: list[Key] = []
+        self._names: list[str] = []  # that the current attempt can still try
+        self._is_recorded = True  # False while an attempt is in progress
+        self._unrelated_error = sys.exc_info()[1]  # The caller may be in an `except` block.
+        self._view.state.budget.add_request()
+
+    @property
+    def tls_name(self) -> str:
+        """The name to verify instead of the instance's address, or an empty string."""
+        return self._names[0] if self._names and self._names[0] != self.instance.address else ""
+
+    def next(self) -> Instance:
+        if self._is_recorded:
+            self.instance = self._resolver._pick(self._tried)
+            self._tried.append(key_of(self.instance))
+            self._is_recorded = False
+            if self._tls:
+                first = self._view.state.history(self.instance).tls_name
+                self._names = sorted(self._tls.names(self._view.service, self.instance.address), key=first.__ne__)
+        return self.instance
+
+    def read_body(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
+        self.is_reading_body = True
+        for chunk in chunks:
+            self.is_reading_body = False
+            yield chunk
+            self.is_reading_body = True
+        self.is_reading_body = False
+
+    def on_response(self, status: int) -> None:
+        if self._names:
+            self._view.state.history(self.instance).tls_name = self._names[0]
+        if status >= 500:
+            self.record("failure")
+
+    def record(self, outcome: Outcome) -> None:
+        """Only the first outcome of an attempt counts."""
+        if not self._is_recorded and not self.is_reading_body:
+            self._is_recorded = True
+            self._view.state.record(self.instance, outcome)
+
+    def recover(self, error: Exception, stage: Stage) -> bool:
+        """Records the outcome. Returns True if the request must be repeated."""
+        if self.is_reading_body:
+            return False
+        if stage == "handshake" and len(self._names) > 1 and any(map(_is_name_mismatch, self.causes(error))):
+            del self._names[0]
+            return True
+        self.record("unreachable" if stage == "connect" else "failure")
+        if len(self._tried) == _MAX_ATTEMPTS or (stage == "exchange" and not self._is_repeatable):
+            return False
+        return stage == "connect" or self._view.state.budget.take_retry()
+
+    def causes(self, error: BaseException) -> list[BaseException]:
+        """Returns `error` and the errors that the HTTP library has wrapped in it."""
+        chain = [error]
+        while len(chain) < _MAX_CAUSES and (cause := chain[-1].__cause__ or chain[-1].__context__):
+            if cause is self._unrelated_error:
+                break
+            chain.append(cause)
+        return chain
+
+
+def is_certificate_error(error: BaseException) -> bool:
+    return isinstance(error, ssl.SSLCertVerificationError) or _is_name_mismatch(error)
+
+
+def _is_name_mismatch(error: BaseException) -> bool:
+    """urllib3 can compare the names itself, and then raises its own CertificateError."""
+    return getattr(error, "verify_code", None) in _NAME_MISMATCHES or type(error).__name__ == "CertificateError"

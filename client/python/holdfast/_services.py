@@ -36,6 +36,15 @@ def _health(health: Health, note: str) -> Json:
     return {"health": health, "note": note}
 
 
+@dataclasses.dataclass
+class _Update:
+    """New properties that the cluster has neither accepted nor rejected."""
+
+    instance: Json
+    rejection: RejectedError | None = None
+    callers: int = 0
+
+
 class Registrar(Resource):
     """One task sends and numbers all registrations and marks, so that an older request cannot overwrite a newer one."""
 
@@ -47,6 +56,7 @@ class Registrar(Resource):
         self._names: Json = {"service": service, "id": instance["id"]}
         self._label = f"instance {instance['id']!r} of {service!r}"
         self._instance = instance
+        self._update: _Update | None = None
         self._is_shared = flag("shared", shared)
         self._outlasts_outages = flag("outlast_outages", outlast_outages)
         self._ttl = seconds("ttl", ttl, minimum=0.1)
@@ -67,30 +77,50 @@ class Registrar(Resource):
         self._removal: asyncio.Task[None] | None = None
 
     async def _open(self, deadline: float) -> None:
+        outage = self.core.transport.outage
         try:
+            if self._outlasts_outages and outage.was_awaited:
+                raise unavailable(outage.describe())
             await self._register(deadline)
         except HoldfastError as error:
             if not (self._outlasts_outages and is_transient(error)):
                 raise
+            outage.was_awaited = True
             self.core.runtime.warn(f"{self._label} will be registered in the background: {error}")
         self.core.resources.add(self)
         self._task = self.core.runtime.spawn(self._maintain())
 
     async def _register(self, deadline: float, backoff: Backoff | None = None) -> None:
-        self._is_unsettled = True
+        was_unsettled, self._is_unsettled = self._is_unsettled, True
         if self.lease is None or self.lease.has_ended:
             self.lease = await self.core.leases.grant(self._ttl, deadline, backoff=backoff)
             self.lease.on_change = self._changed.notify
-        health = self._wanted
-        request = {"service": self._names["service"], "instance": {**self._instance, **health, "lease": self.lease.id}}
+        health, update = self._wanted, self._update
+        instance = update.instance if update else self._instance
+        request = {"service": self._names["service"], "instance": {**instance, **health, "lease": self.lease.id}}
         if self._is_shared:
             request["shared"] = True
         if self._revision:
             request["registeredAt"] = self._revision
         self._may_be_registered = True
-        result = await self._send("registry/register", request, deadline, backoff)
-        self._revision, self._stored = int(result["revision"]), health
+        try:
+            result = await self._send("registry/register", request, deadline, backoff)
+        except RejectedError as error:
+            if not update or not self._rejects_update(error):
+                raise
+            update.rejection, self._update, self._is_unsettled = error, None, was_unsettled
+            if not update.callers:
+                self.core.runtime.warn(f"the update of {self._label} was rejected: {error}")
+            return
+        if update and update.instance is instance:
+            self._update = None
+        self._revision, self._stored, self._instance = int(result["revision"]), health, instance
         self.is_registered, self._is_unsettled, self._reported_code = True, False, ""
+
+    def _rejects_update(self, error: RejectedError) -> bool:
+        """False if the registration will be repeated with the same properties, or has ended."""
+        is_old_member = error.code == "not_enabled" and self._revision and not self._is_shared
+        return not (is_transient(error) or is_old_member or error.code in ("lease_not_found", "instance_not_found"))
 
     async def _send(self, method: str, request: Json, deadline: float | None = None,
                     backoff: Backoff | None = None) -> Json:
@@ -121,7 +151,7 @@ class Registrar(Resource):
                 and (lease.stored_sequence or 0) < max(self._sequence, 1 if lease.is_ordered else 0))
 
     def _must_register(self) -> bool:
-        return self._is_unsettled or self._is_missing() or self._is_outdated()
+        return self._is_unsettled or self._update is not None or self._is_missing() or self._is_outdated()
 
     async def _maintain(self) -> None:
         while not self.end:
@@ -180,9 +210,30 @@ class Registrar(Resource):
         if self._refusal and self._refusal[0] is wanted:
             raise self._refusal[1]
         if self._stored is not self._wanted and self._stored is not wanted:
-            if self.end and self.end.code != "closed":
-                raise self.end
-            raise UnknownOutcomeError("the cluster has not confirmed the health yet")
+            raise self._unconfirmed("the health")
+
+    async def update(self, changes: Json, deadline: float) -> None:
+        """Updates are sent one at a time, so that a rejection affects only one. During an outage, they are merged."""
+        await self._changed.until(lambda: not self._update or self.end, deadline)
+        if self.end:
+            raise self.end
+        self._update = update = self._update or _Update(self._instance)
+        update.instance = {**update.instance, **changes}
+        update.callers += 1
+        self._changed.notify()
+        try:
+            await self._changed.until(lambda: self._update is not update or self.end, deadline)
+        finally:
+            update.callers -= 1
+        if update.rejection:
+            raise update.rejection
+        if self._update is update:
+            raise self._unconfirmed("the update")
+
+    def _unconfirmed(self, change: str) -> HoldfastError:
+        if self.end and self.end.code != "closed":
+            return self.end
+        return UnknownOutcomeError(f"the cluster has not confirmed {change} yet")
 
     def on_dropped(self) -> None:
         """The instance stays registered until the client is closed."""
@@ -233,7 +284,11 @@ class ServiceView(View[Rotation]):
     _reports_first_state = True
 
     def __init__(self, core: Core, service: str, tags: Iterable[str], on_change: InstanceListener | None = None,
-                 cache_file: Path | None = None, loop: Loop | None = None, linearizable: bool = True) -> None:
+                 cache_file: Path | None = None, loop: Loop | None = None, linearizable: bool = True,
+                 near: str = "") -> None:
+        if not isinstance(near, str):
+            raise invalid(f'near must be the name of a zone, such as "eu-1a", not {near!r}')
+        self._near = near
         self._tags = set(names("tags", tags))
         cache = None if cache_file is None else CacheFile(cache_file, {"service": service, "tags": sorted(self._tags)})
         listener = None if on_change is None else _skipping_repeats(callback("on_change", on_change))
@@ -242,6 +297,7 @@ class ServiceView(View[Rotation]):
         self.state = Rotation(())
         self._linearizable = linearizable
         self._is_from_open_stream = False
+        self._has_logged_last_known = False
         self._cluster_id = 0
         self._listed: dict[str, Instance] = {}
         self._departed: dict[str, Instance] = {}  # may be used again if all leases expire
@@ -256,7 +312,10 @@ class ServiceView(View[Rotation]):
         return {"instances": [dataclasses.asdict(one) for one in state.instances]}
 
     def _decode(self, data: Json) -> Rotation:
-        return Rotation(Instance(**one | {"tags": tuple(one["tags"])}) for one in data["instances"])
+        return Rotation((Instance(**one | {"tags": tuple(one["tags"])}) for one in data["instances"]), near=self._near)
+
+    def _prefers_cache(self) -> bool:
+        return bool(self._listed)  # An empty file must not hide the instances of a member without a leader.
 
     async def _open(self, deadline: float) -> None:
         if self._cache:  # The first list may report the cached instances as lost.
@@ -274,7 +333,7 @@ class ServiceView(View[Rotation]):
 
     async def _fall_back(self, halfway: float, deadline: float) -> None:
         """Starts with the cache file or the list of any member, unless a linearizable list arrives by `halfway`."""
-        fallback = ServiceView(self.core, self.service, self._tags, linearizable=False)
+        fallback = ServiceView(self.core, self.service, self._tags, linearizable=False, near=self._near)
         fallback.changed = self.changed
         fallback.start()
         try:
@@ -284,12 +343,20 @@ class ServiceView(View[Rotation]):
         if not self.is_open:
             self._check_denial(fallback.error)
         if fallback.is_open and not await self.changed.until(lambda: self.is_open or self.error, halfway):
-            if self._listed:  # An empty file must not hide the member's instances.
+            if self._prefers_cache():
                 with contextlib.suppress(HoldfastError):
-                    await self._start_from_cache(unavailable("no member with a leader has responded"))
+                    await self._fall_back_to_cache(unavailable("no member with a leader has responded"))
             if not self.is_open and not self.error:
                 self._listed = fallback._listed
                 self.publish(fallback.state)
+
+    def publish(self, state: Rotation) -> None:
+        if self._linearizable and state.is_last_known != self._has_logged_last_known:
+            self._has_logged_last_known = state.is_last_known
+            self.core.runtime.warn(
+                f"{self._label} is using the last known instances ({len(state.instances)}): all leases have expired"
+                if state.is_last_known else f"{self._label} stopped using the last known instances")
+        super().publish(state)
 
     def request(self) -> Json:
         self._batch, self._is_first_batch = {}, True
@@ -325,13 +392,14 @@ class ServiceView(View[Rotation]):
         instances = (one for one in self._listed.values() or last_known if self._tags.issubset(one.tags))
         if self._linearizable and not self._is_from_open_stream:
             self._confirmed = now()
-        self.state = Rotation(instances, self.state)
+        self.state = Rotation(instances, self.state, self._near, is_last_known=not self._listed)
         self._is_from_open_stream = True  # set before the listener runs
         self.publish_confirmed(self.state)
 
     def on_forked(self, successor: Core) -> None:
         self._is_from_open_stream = False
-        self.state = Rotation(self.state.instances, self.state)  # Each child starts at its own position.
+        # Each child starts at its own position.
+        self.state = Rotation(self.state.instances, self.state, self._near, self.state.is_last_known)
         super().on_forked(successor)
 
     def recover(self, error: HoldfastError) -> bool:

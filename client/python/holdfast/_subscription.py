@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
@@ -104,6 +105,7 @@ class View(Subscription, Generic[T]):
         self._outdated_since: float | None = None  # set while `state` is older than the data of the watch
         self._cache = cache
         self._is_from_cache = False
+        self._has_watched = False
         self._label = label
         self._on_change = callback("on_change", on_change)
         self._loop = loop
@@ -132,13 +134,27 @@ class View(Subscription, Generic[T]):
             self._cache.start(self.core.runtime, self)
 
     async def _open(self, deadline: float) -> None:
+        outage = self.core.transport.outage
+        self.start()
         try:
-            await super()._open(deadline)
+            if outage.was_awaited and self._prefers_cache():
+                with contextlib.suppress(RejectedError):  # A start without a usable file waits as usual.
+                    return await self._start_from_cache(unavailable(outage.describe()))
+            await self._await_open(deadline)
         except RejectedError as error:
             if error.code != "unavailable":
                 await self.close(self.core.transport.deadline())  # waits for the deletion of the cache file
                 raise
-            await self._start_from_cache(error)
+            await self._fall_back_to_cache(error)
+
+    def _prefers_cache(self) -> bool:
+        """True if the cache file is the best source of data during an outage."""
+        return self._cache is not None
+
+    async def _fall_back_to_cache(self, cause: RejectedError) -> None:
+        """Starts from the file after a wait for the cluster."""
+        await self._start_from_cache(cause)
+        self.core.transport.outage.was_awaited |= self._is_from_cache and not self._has_watched
 
     async def _start_from_cache(self, cause: RejectedError) -> None:
         """Without a usable file, raises `cause` with the reason."""
@@ -189,14 +205,18 @@ class View(Subscription, Generic[T]):
 
     def on_event(self, name: str, event: Json, size: int) -> None:
         if name == "watching":
-            self._reported_code = ""
+            self._reported_code, self._has_watched = "", True
             if self._cache:
                 self._cache.set_denied(False)
 
     def _check_denial(self, error: HoldfastError | None) -> None:
-        """Rejected credentials delete the cache file only at the start, because they may be being rotated."""
+        """Rejected credentials delete the cache file only at the start, because they may be being rotated.
+
+        A start from the cache file continues in the background, until the cluster accepts the watch.
+        """
         code = code_of(error) if error else ""
-        if self._cache and (code == "permission_denied" or (code in AUTH_CODES and not self.is_open)):
+        is_starting = not self.is_open or (self._is_from_cache and not self._has_watched)
+        if self._cache and (code == "permission_denied" or (code in AUTH_CODES and is_starting)):
             self._cache.set_denied(True)
 
     def recover(self, error: HoldfastError) -> bool:

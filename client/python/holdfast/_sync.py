@@ -13,7 +13,7 @@ from . import _keys, _locks
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, invalid, rejected
 from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseValidatedSettings,
-                     BaseWatch, Blocking, Handle, deadline_after, instance_json, replaces)
+                     BaseWatch, Blocking, Handle, deadline_after, instance_json, properties_json, replaces)
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, RunOutcome, Step, TransactionResult,
                      key_range, transaction_json)
@@ -220,6 +220,15 @@ class Registration(BaseRegistration, _Closing[Registrar]):
         """Reports the instance's health. After UnknownOutcomeError, the client keeps sending the report."""
         registrar = self._resource
         _run(Operation(registrar.core, partial(registrar.set_health, health, note), is_write=True))
+
+    def update(self, *, weight: int | None = None, tags: Iterable[str] | None = None,
+               metadata: Mapping[str, str] | None = None, zone: str | None = None,
+               version: str | None = None) -> None:
+        """Replaces the given properties, and keeps the others. A rejected update changes nothing.
+
+        After UnknownOutcomeError, the client keeps sending the new properties.
+        """
+        _run(self._updating(properties_json(weight, tags, metadata, zone, version)))
 
     def drain(self, wait: float) -> None:
         """Deregisters the instance, and sleeps for `wait` seconds while callers notice. Keep serving meanwhile.
@@ -430,6 +439,7 @@ class Client(BaseClient, Blocking):
         shared: Several workers register this instance, which stays listed until the last worker leaves.
         outlast_outages: If the cluster is unavailable for the client's timeout, return anyway and register the
             instance in the background. A rejection within the timeout is raised, and a later one goes to `on_lost`.
+            If an earlier start has already waited for the same outage, the call returns immediately.
         on_lost: Called if the instance cannot be registered again. "instance_not_found" means that an operator
             has deregistered the instance, which is final. "not_holder" means that another process uses the ID.
         """
@@ -439,10 +449,11 @@ class Client(BaseClient, Blocking):
             self, Registrar(self._core, service, instance, health, ttl, shared, outlast_outages, on_lost, None)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = (), on_change: InstanceListener | None = None,
-                 cache_file: Path | None = None) -> Resolver:
+                 cache_file: Path | None = None, near: str = "") -> Resolver:
         """Follows the routable instances that have all the tags. Keep the resolver for later requests.
 
         on_change: Receives the first list of instances, and then each different list.
         cache_file: Stores the list, for a start during an outage.
+        near: The caller's zone. `pick()` prefers this zone, and then the zones with the longest common prefix.
         """
-        return _open(Resolver(self, ServiceView(self._core, service, tags, on_change, cache_file)))
+        return _open(Resolver(self, ServiceView(self._core, service, tags, on_change, cache_file, near=near)))

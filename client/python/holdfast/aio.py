@@ -16,7 +16,8 @@ from . import _keys, _locks
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, invalid
 from ._front import (ONE_BLOCK, Asynchronous, BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings,
-                     BaseValidatedSettings, BaseWatch, Handle, deadline_after, instance_json, misuse, replaces)
+                     BaseValidatedSettings, BaseWatch, Handle, deadline_after, instance_json, misuse,
+                     properties_json, replaces)
 from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, RunOutcome, Step, TransactionResult,
                      key_range, transaction_json)
@@ -283,6 +284,11 @@ class Registration(BaseRegistration, _Closing[Registrar]):
         registrar = self._resource
         await _run(Operation(registrar.core, partial(registrar.set_health, health, note), is_write=True))
 
+    async def update(self, *, weight: int | None = None, tags: Iterable[str] | None = None,
+                     metadata: Mapping[str, str] | None = None, zone: str | None = None,
+                     version: str | None = None) -> None:
+        await _run(self._updating(properties_json(weight, tags, metadata, zone, version)))
+
     async def drain(self, wait: float) -> None:
         seconds("wait", wait)
         try:
@@ -443,5 +449,6 @@ class Client(BaseClient, Asynchronous):
             self, Registrar(self._core, service, instance, health, ttl, shared, outlast_outages, on_lost, loop)))
 
     def resolver(self, service: str, *, tags: Iterable[str] = (), on_change: InstanceListener | None = None,
-                 cache_file: Path | None = None) -> Opening[Resolver]:
-        return Opening(lambda loop: Resolver(self, ServiceView(self._core, service, tags, on_change, cache_file, loop)))
+                 cache_file: Path | None = None, near: str = "") -> Opening[Resolver]:
+        return Opening(lambda loop: Resolver(
+            self, ServiceView(self._core, service, tags, on_change, cache_file, loop, near=near)))

@@ -1,13 +1,11 @@
 """Lets a program's tests run against a real Holdfast server, and lose a lock on purpose."""
 from __future__ import annotations
 
-import contextlib
 import os
+import selectors
 import shutil
-import socket
 import subprocess
 import tempfile
-import time
 import weakref
 from collections.abc import Iterable
 
@@ -18,23 +16,23 @@ from ._sync import _run
 __all__ = ["Server", "lose_lock", "start_server"]
 
 _START_TIMEOUT = 60
+_STOP_TIMEOUT = 10
 
 
 class Server:
     """A single member with a temporary data directory. Pass `endpoints` to a client."""
 
-    def __init__(self, endpoint: str, process: subprocess.Popen[bytes], directory: str) -> None:
-        self.endpoints = [endpoint]
-        self._process = process
-        self._log_path = os.path.join(directory, "log")
-        self._stop = weakref.finalize(self, _stop, process, directory, os.getpid())
+    def __init__(self, process: subprocess.Popen[bytes], log_path: str) -> None:
+        self.endpoints: list[str] = []
+        self._log_path = log_path
+        self._stop = weakref.finalize(self, _stop, process, log_path, os.getpid())
 
     def log(self) -> str:
         with open(self._log_path, encoding="utf-8", errors="replace") as file:
             return file.read()
 
     def close(self) -> None:
-        """Kills the server and deletes its data. This also happens when the program exits."""
+        """Stops the server and deletes its data. This also happens when the program exits."""
         self._stop()
 
     def __enter__(self) -> Server:
@@ -44,11 +42,15 @@ class Server:
         self.close()
 
 
-def _stop(process: subprocess.Popen[bytes], directory: str, owner_pid: int) -> None:
+def _stop(process: subprocess.Popen[bytes], log_path: str, owner_pid: int) -> None:
     if os.getpid() == owner_pid:  # The exit of a forked child must not stop the parent's server.
-        process.kill()
-        process.wait()
-        shutil.rmtree(directory, ignore_errors=True)
+        process.terminate()  # The server deletes its own data.
+        try:
+            process.wait(_STOP_TIMEOUT)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
+        os.unlink(log_path)
 
 
 def _find(binary: Path | None) -> str:
@@ -62,38 +64,38 @@ def _find(binary: Path | None) -> str:
     return found
 
 
-def _reserve_address(stack: contextlib.ExitStack) -> str:
-    """The socket does not listen, so the server can bind the port. The kernel assigns the port to no other socket."""
-    reserved = stack.enter_context(socket.socket())
-    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    reserved.bind(("127.0.0.1", 0))
-    return f"127.0.0.1:{reserved.getsockname()[1]}"
-
-
 def start_server(binary: Path | None = None, *, options: Iterable[str] = ()) -> Server:
-    """Starts holdfastd on free loopback ports, and returns when the server is ready.
+    """Starts `holdfastd --dev` on a free loopback port, and returns when the server is ready. Needs holdfastd 0.6.0.
 
     binary: The program or its directory. The default is HOLDFAST_BIN, and then PATH.
     options: Further command line options. The server ignores the HOLDFAST_* variables of this process.
     """
     program = _find(binary)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("HOLDFAST_")}
-    with contextlib.ExitStack() as reservations, contextlib.ExitStack() as on_failure:
-        endpoint, peer = _reserve_address(reservations), _reserve_address(reservations)
-        directory = tempfile.mkdtemp(prefix="holdfast-")
-        on_failure.callback(shutil.rmtree, directory, ignore_errors=True)
-        with open(os.path.join(directory, "log"), "wb") as log:
-            process = subprocess.Popen([program, "--data-dir", os.path.join(directory, "data"), "--listen", endpoint,
-                                        "--peer-listen", peer, *options],
-                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
-        server = on_failure.enter_context(Server(endpoint, process, directory))
-        deadline = time.monotonic() + _START_TIMEOUT
-        while "event=ready" not in server.log():
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError(f"{program} did not become ready:\n{server.log()[-2000:]}")
-            time.sleep(0.01)
-        on_failure.pop_all()
+    with tempfile.NamedTemporaryFile(prefix="holdfast-", suffix=".log", delete=False) as log:
+        try:
+            process = subprocess.Popen([program, "--dev", *options], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                       stderr=log)
+        except BaseException:
+            os.unlink(log.name)
+            raise
+    server = Server(process, log.name)
+    try:
+        if not (endpoint := _read_endpoint(process)):
+            raise RuntimeError(f"{program} --dev did not become ready (holdfast.testing needs holdfastd 0.6.0 or "
+                               f"later):\n{server.log()[-2000:]}")
+    except BaseException:
+        server.close()
+        raise
+    server.endpoints.append(endpoint)
     return server
+
+
+def _read_endpoint(process: subprocess.Popen[bytes]) -> str:
+    """Returns an empty string if the server exits or is not ready in time."""
+    assert process.stdout
+    with process.stdout as output, selectors.DefaultSelector() as selector:
+        selector.register(output, selectors.EVENT_READ)
+        return output.readline().decode(errors="replace").strip() if selector.select(_START_TIMEOUT) else ""
 
 
 def lose_lock(lock: BaseLock) -> None:

@@ -7,6 +7,7 @@ import inspect
 import json
 import os
 import queue
+import ssl
 import sys
 import threading
 import time
@@ -241,8 +242,11 @@ class Adapter:
 
     async def register(self, request):
         options = arguments(request, id="instance", address="address", port="port", ttl="ttl_ms", weight="weight",
-                            check_ttl="check_ms", shared="shared")
+                            check_ttl="check_ms", shared="shared", zone="zone", outlast_outages="outlast_outages")
         self.handles[request["id"]] = await result(self.client.register(request["service"], **options))
+
+    async def update(self, request):
+        await result(self.handles[request["handle"]].update(**arguments(request, weight="weight", metadata="metadata")))
 
     async def set_health(self, request):
         await result(self.handles[request["handle"]].set_health(request["health"]))
@@ -256,11 +260,11 @@ class Adapter:
 
         self.handles[request["id"]] = await result(self.client.resolver(
             request["service"], on_change=on_change if request.get("listen") else None,
-            **arguments(request, tags="tags", cache_file="cache_file")))
+            **arguments(request, tags="tags", cache_file="cache_file", near="near")))
 
     async def is_stale(self, request):
         resolver = self.handles[request["handle"]]
-        return {"stale": resolver.stale, "age_ms": round(resolver.age * 1000)}
+        return {"stale": resolver.stale, "age_ms": round(resolver.age * 1000), "last_known": resolver.last_known}
 
     async def pick(self, request):
         resolver = self.handles[request["handle"]]
@@ -271,6 +275,18 @@ class Adapter:
         if instance.id in request.get("failing", ()):
             resolver.report_failure(instance)
         return {"instance": instance.id, "address": instance.address, "port": instance.port}
+
+    async def caller(self, request):
+        self.handles[request["id"]] = self.http_client(request.get("ca"), **arguments(request, require_service_name="require_service_name"))
+
+    async def call(self, request):
+        try:
+            response = await result(self.handles[request["handle"]](
+                request["method"], request["url"], request["body"].encode() if "body" in request else None,
+                request.get("headers"), request["timeout_ms"] / 1000))
+        except Exception as error:
+            return {"status": 0, "body": repr(error)}
+        return {"status": response.status_code, "body": response.text}
 
 
 class Interruption:
@@ -324,6 +340,17 @@ class SyncAdapter(Adapter):
         thread = threading.Thread(target=self.complete, args=(coroutine,), daemon=True)
         thread.start()
         return thread
+
+    def http_client(self, ca, **options):
+        import requests  # slow to import, and only a few scenarios need it
+        from holdfast.requests import Adapter
+
+        session, adapter = requests.Session(), Adapter(self.client, **options)
+        session.trust_env = False
+        for scheme in ("http://", "https://"):
+            session.mount(scheme, adapter)
+        return lambda method, url, body, headers, timeout: session.request(
+            method, url, data=body, headers=headers, timeout=timeout, verify=ca or True)
 
     async def iterate(self, watch, consume):
         for item in watch:
@@ -384,6 +411,15 @@ class AsyncAdapter(Adapter):
         self.tasks.add(task)
         task.add_done_callback(self.tasks.discard)
         return task
+
+    def http_client(self, ca, **options):
+        import httpx  # slow to import, and only a few scenarios need it
+        from holdfast.httpx import AsyncTransport
+
+        base = ca and httpx.AsyncHTTPTransport(verify=ssl.create_default_context(cafile=ca))
+        http = httpx.AsyncClient(transport=AsyncTransport(self.client, base, **options), timeout=None)
+        return lambda method, url, body, headers, timeout: asyncio.wait_for(
+            http.request(method, url, content=body, headers=headers), timeout)
 
     async def iterate(self, watch, consume):
         async for item in watch:

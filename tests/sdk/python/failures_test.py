@@ -1,16 +1,18 @@
 """Failures that need a replaced name service, transport or clock, or a stalled I/O thread."""
 import asyncio
+import pathlib
 import re
 import socket
+import tempfile
 import threading
 import time
 from typing import Any
 from unittest import mock
 
 from cluster import eventually
-from sdk_case import PATIENCE, SdkCase, holdfast
+from sdk_case import PATIENCE, SdkCase, create_certificate, holdfast
 
-HOST = "holdfast.test"
+HOST = "holdfast_1.test"
 WORKING, REFUSING = "127.0.0.1", "127.0.0.2"
 
 
@@ -42,6 +44,20 @@ class Names(SdkCase):
         self.addresses = [REFUSING, WORKING]
         with mock.patch("holdfast._waiting.Backoff.pause", side_effect=AssertionError("the call paused")):
             self.client().put(self.name, "x")
+
+    def test_a_url_without_a_port_has_the_port_of_its_scheme(self) -> None:
+        client = holdfast.Client(["HTTPS://a_b.test/", "http://[::1]", "https://c.test:2379"])  # Only a call connects.
+        self.assertEqual(repr(client), "<Client of a_b.test:443,[::1]:80,c.test:2379>")
+        for endpoint in ("a.test", "https://a.test:", "https://a.test:0", "https://"):
+            self.assertRaisesRegex(holdfast.InvalidArgumentError, "HOST:PORT", holdfast.Client, endpoint)
+
+    def test_a_name_with_an_underscore_works_with_tls(self) -> None:
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        cert, key = create_certificate(folder, "DNS:" + HOST)
+        with holdfast.testing.start_server(options=["--cert", cert, "--key", key]) as server:
+            url = "https://" + server.endpoints[0].replace(WORKING, HOST)
+            with holdfast.Client(url, ca=cert, timeout=PATIENCE, discover=False) as client:
+                self.assertIsNone(client.get(self.name))
 
     def test_a_slow_name_does_not_delay_another_endpoint(self) -> None:
         self.may_respond.clear()
@@ -134,43 +150,39 @@ class RegisteringDuringAnOutage(SdkCase):
     def test_a_rejection_is_raised(self) -> None:
         self.assertRaises(holdfast.InvalidArgumentError, self.connect().register, "", **self.INSTANCE, outlast_outages=True)
 
+    def test_updates_during_an_outage_are_merged_and_sent_afterwards(self) -> None:
+        client = self.connect(timeout=2)
+        registration = client.register("updated", **self.INSTANCE, tags=["old"], zone="eu-1a")
+        resolver = self.connect().resolver("updated")
+        with self.outage(client):
+            self.assertRaises(holdfast.UnknownOutcomeError, registration.update, weight=3, version="1")
+            self.assertRaises(holdfast.UnknownOutcomeError, registration.update, tags=[], version="2")
+        eventually(lambda: resolver.pick().weight == 3, "the update arrives", PATIENCE)
+        instance = resolver.pick()
+        self.assertEqual((instance.tags, instance.version, instance.zone), ((), "2", "eu-1a"))
 
-class Picking(SdkCase):
-    def setUp(self) -> None:
-        super().setUp()
-        self.clock = self.enterContext(mock.patch("holdfast._rotation.now", return_value=0))
-        self.lease = self.api("leases/grant", ttlMs=600_000)["lease"]
-        self.resolver = self.connect().resolver(self.name)
-        self.a, self.b = self.add("a"), self.add("b")
+    def test_a_rejected_update_affects_neither_a_concurrent_update_nor_the_registration(self) -> None:
+        async def run() -> None:
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                losses: list[Exception] = []
+                registration = await client.register("concurrent", **self.INSTANCE, on_lost=losses.append)
+                results = await asyncio.gather(registration.update(weight=2, metadata={"": "no key"}),
+                                               registration.update(zone="eu-1a"), return_exceptions=True)
+                self.assertEqual(list(map(type, results)), [holdfast.InvalidArgumentError, type(None)])
+                instance = (await client.resolver("concurrent")).pick()
+                self.assertEqual((instance.weight, instance.zone, registration.is_registered, losses), (1, "eu-1a", True, []))
 
-    def add(self, name: str, port: int = 1, weight: int = 1) -> holdfast.Instance:
-        self.api("registry/register", service=self.name,
-                 instance={"id": name, "address": WORKING, "port": port, "weight": weight, "lease": self.lease})
-        return eventually(lambda: [one for one in self.resolver.instances if (one.id, one.port) == (name, port)], "a new list")[0]
+        asyncio.run(run())
 
-    def picks(self, after: float = 0) -> set[str]:
-        self.clock.return_value += after
-        return {self.resolver.pick().id for _ in range(50)}
-
-    def test_repeated_failures_double_the_exclusion_until_the_instance_recovers(self) -> None:
-        for quiet, length in [(0, 5), (0, 10), (0, 20), (0, 40), (0, 80), (0, 80), (60, 5)]:
-            self.clock.return_value += quiet
-            self.resolver.report_failure(self.a)
-            self.assertEqual(self.picks(after=length - 1), {"b"})
-            self.resolver.report_failure(self.a)
-            self.assertEqual(self.picks(after=1), {"a", "b"})
-
-    def test_an_exclusion_survives_other_changes_but_not_a_new_port(self) -> None:
-        self.resolver.report_failure(self.a)
-        self.add("c")
-        self.assertEqual(self.picks(), {"b", "c"})
-        self.add("a", port=2)
-        self.resolver.report_failure(self.a)
-        self.assertEqual(self.picks(), {"a", "b", "c"})
-
-    def test_light_instances_replace_a_heavy_instance_until_all_have_failed(self) -> None:
-        self.resolver.report_failure(self.add("heavy", weight=1000))
-        self.assertEqual(self.picks(), {"a", "b"})
-        for instance in (self.a, self.b):
-            self.resolver.report_failure(instance)
-        self.assertIn("heavy", self.picks())
+    def test_a_rejected_login_deletes_the_cache_file_of_a_start_in_the_background(self) -> None:
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "cache")
+        client = self.connect(discover=False)
+        client.put(self.name, "x")
+        client.follow(self.name, cache_file=file).close()
+        client = self.connect(discover=False)
+        with mock.patch.object(client._core.transport, "call", side_effect=holdfast.RejectedError("unavailable", "no leader")) as call:
+            client.register("background", **self.INSTANCE, outlast_outages=True)
+            settings = client.follow(self.name, cache_file=file)
+            self.assertEqual((settings[self.name], settings.stale), ("x", True))
+            call.side_effect = holdfast.RejectedError("wrong_password", "wrong password")
+            eventually(lambda: not file.exists(), "the file is deleted", PATIENCE)

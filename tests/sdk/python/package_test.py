@@ -63,10 +63,15 @@ class Package(SdkCase):
                      *self.dir.glob("example_*.py"))
 
     def test_the_code_in_the_readme_runs(self):
-        logs = ["", "", "", "", "lost the lock 'deploy': its lease has ended\n"]
+        logs = ["", "", "", "", "", "lost the lock 'deploy': its lease has ended\n", ""]
         outputs = [self.run_program(example.replace("127.0.0.1:2379", self.endpoint), log)
                    for example, log in zip(EXAMPLES, logs, strict=True)]
-        self.assertEqual(outputs, ["1 True 4\n8081\n", "ran\nleading with 4 workers\n", "", "deployed\n", "the loss was reported\n"])
+        self.assertEqual(outputs, ["1 True 4\n8081\n", "ran\nleading with 4 workers\n", "", "", "deployed\n",
+                                   "the loss was reported\n", ""])
+
+    def test_the_pytest_example_passes(self):
+        (self.dir / "example_test.py").write_text(EXAMPLES[-1])
+        self.assertIn("1 passed", self.command(sys.executable, "-B", "-m", "pytest", "example_test.py", PYTHONPATH=str(SDK)))
 
     def test_the_examples_in_the_guides_print_what_their_comments_state(self):
         for guide in ("keys", "locks", "services", "recipes"):

@@ -21,6 +21,14 @@ import holdfast.testing  # noqa: E402
 PATIENCE = 30
 
 
+def create_certificate(folder, name):
+    """Returns the paths of a self-signed certificate for the subjectAltName `name`, and of its key."""
+    cert, key = f"{folder}/{name}.pem", f"{folder}/{name}.key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/O=" + name, "-keyout", key, "-out", cert,
+                    "-addext", "subjectAltName=" + name], capture_output=True, check=True)
+    return cert, key
+
+
 class SdkCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -1,10 +1,10 @@
 """The transports for httpx and requests, with the real libraries and real HTTP servers."""
 import asyncio
 import http.server
+import io
 import os
 import socket
 import ssl
-import subprocess
 import tempfile
 import threading
 from unittest import mock
@@ -12,10 +12,11 @@ from unittest import mock
 import httpx
 import requests
 
-from sdk_case import PATIENCE, SdkCase
+from sdk_case import PATIENCE, SdkCase, create_certificate
 
 import holdfast.httpx
 import holdfast.requests
+from holdfast._rotation import Rotation, key_of
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -43,7 +44,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Scenarios:
-    """A subclass provides `error`, and `open()`, which returns a function that sends a request."""
+    """A subclass provides the library's error types, and `open()`, which returns a function that sends a request."""
 
     def setUp(self):
         super().setUp()
@@ -52,15 +53,21 @@ class Scenarios:
             del os.environ[name]
         self.enterContext(mock.patch("holdfast._rotation._MIN_EXCLUSION", 600))
         # The first usable instance is picked, so that a test decides the order of the attempts.
-        self.enterContext(mock.patch("holdfast._rotation.Rotation.pick",
-                                     lambda rotation: max(rotation.instances, key=rotation._is_usable)))
+        self.enterContext(mock.patch.object(Rotation, "pick", lambda rotation, tried: min(
+            rotation.instances, key=lambda one: (key_of(one) in tried, rotation._is_excluded(one)))))
+        self.recorded = self.enterContext(mock.patch.object(Rotation, "record", autospec=True, side_effect=Rotation.record))
         self.client = self.connect()
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.ca = f"{self.folder}/ca"
         self.host = "web.service.holdfast"
         self.url = f"http://{self.host}"
 
-    def serve(self, instance=None, behavior="respond", address="127.0.0.1", tls=None, **options):
+    def serve(self, instance=None, behavior="respond", address="127.0.0.1", tls=None, host=None, **options):
         class Server(http.server.HTTPServer):
             address_family = socket.AF_INET6 if ":" in address else socket.AF_INET
+
+            def verify_request(self, request, _):
+                return behavior != "reset"
 
         server = self.enterContext(Server((address, 0), Handler, bind_and_activate=False))
         server.socket.bind((address, 0))
@@ -72,11 +79,30 @@ class Scenarios:
             threading.Thread(target=server.serve_forever, args=(0.02,)).start()
             self.addCleanup(server.shutdown)
         if instance:
-            self.client.register("web", id=instance, address=address, port=server.port, ttl=600, **options)
+            self.client.register("web", id=instance, address=host or address, port=server.port, ttl=600, **options)
         return server
 
-    def stream(self):
+    def serve_tls(self, instance, name, **options):
+        """Adds the certificate to the file `self.ca`. The server's `names` has the SNI of each handshake."""
+        cert, key = create_certificate(self.folder, name)
+        with open(cert) as source, open(self.ca, "a") as bundle:
+            bundle.write(source.read())
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(cert, key)
+        tls.sni_callback = lambda _socket, sni, _context: server.names.append(sni)
+        server = self.serve(instance, tls=tls, **options)
+        server.names = []
+        return server
+
+    def outcomes(self):
+        outcomes = [f"{call.args[1].id} {call.args[2]}" for call in self.recorded.call_args_list]
+        self.recorded.reset_mock()
+        return outcomes
+
+    def stream(self, error=None):
         yield b"streamed"
+        if error:
+            raise error
 
     def test_a_request_that_was_never_sent_moves_on_with_its_body(self):
         self.serve("a", "refuse")
@@ -94,12 +120,21 @@ class Scenarios:
             self.assertRaises(self.error, send, method, self.url, body, headers)
             self.assertEqual(len(bad.received), attempts, (method, body, headers))
 
-    def test_failed_instances_are_excluded_but_an_error_status_is_final(self):
-        servers = [self.serve("a", "drop"), self.serve("b", "cut"), self.serve("c")]
+    def test_each_attempt_has_one_outcome(self):
+        self.serve("a", "refuse")
+        dropping, cutting = self.serve("b", "drop"), self.serve("c", "cut")
         send = self.open()
         self.assertRaises(self.error, send, "GET", self.url)
-        self.assertEqual(send("GET", self.url + "/busy").status_code, 503)
-        self.assertEqual([len(server.received) for server in servers], [1, 1, 1])
+        self.assertEqual(self.outcomes(), ["a unreachable", "b failure", "c failure"])
+        dropping.behavior = "respond"
+        self.assertEqual([send("GET", self.url + path).status_code for path in ("/busy", "/")], [503, 200])
+        self.assertEqual((self.outcomes(), len(cutting.received)), (["b failure", "b success"], 1))
+
+    def test_an_error_of_the_request_body_has_no_outcome(self):
+        self.serve("a").handle_error = lambda *_: None
+        body = self.stream(self.broken("the source failed"))
+        self.assertRaisesRegex(self.error, "the source failed", self.open(), "POST", self.url, body)
+        self.assertEqual(self.outcomes(), [])
 
     def test_a_redirect_keeps_the_name_and_only_other_hosts_use_the_proxy(self):
         good, proxy = self.serve("a"), self.serve()
@@ -119,15 +154,30 @@ class Scenarios:
             self.skipTest("this machine has no IPv6 loopback address")
         self.assertEqual(self.open()("GET", self.url).text, "ok")
 
-    def test_https_verifies_the_address_of_the_instance(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=web", "-keyout", "key", "-out", "cert",
-                        "-addext", "subjectAltName=IP:127.0.0.1"], cwd=folder, capture_output=True, check=True)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(f"{folder}/cert", f"{folder}/key")
-        wrong, _ = self.serve("a", address="127.0.0.2", tls=tls), self.serve("b", tls=tls)
-        self.assertEqual(self.open(ca=f"{folder}/cert")("GET", f"https://{self.host}").text, "ok")
-        self.assertEqual(wrong.received, [])
+    def test_a_failed_handshake_is_a_failure_and_any_request_moves_on(self):
+        wrong = self.serve_tls("a", "IP:127.0.0.2")
+        self.serve("b", "reset")
+        good = self.serve_tls("c", "DNS:" + self.host)
+        self.assertEqual(self.open(ca=self.ca)("POST", f"https://{self.host}", self.stream()).text, "ok")
+        self.assertEqual(self.outcomes(), ["a failure", "b failure", "c success"])
+        self.assertEqual((wrong.received, good.received[0].body, good.names), ([], b"streamed", [self.host]))
+
+    def test_a_certificate_for_the_address_costs_one_more_handshake_once(self):
+        server = self.serve_tls("a", "IP:127.0.0.1")
+        send = self.open(ca=self.ca)
+        for _ in range(2):
+            self.assertEqual(send("POST", f"https://{self.host}", self.stream()).text, "ok")
+        self.assertEqual((server.names, self.outcomes()), ([self.host, None, None], ["a success"] * 2))
+        self.assertRaises(self.tls_error, self.open(ca=self.ca, require_service_name=True), "GET", f"https://{self.host}")
+        self.assertEqual(len(server.received), 2)
+
+    def test_a_host_name_is_verified_first_and_can_contain_an_underscore(self):
+        real = socket.getaddrinfo
+        self.enterContext(mock.patch("socket.getaddrinfo", lambda _host, *rest, **options: real("127.0.0.1", *rest, **options)))
+        for name, handshakes in (("web_1.test", ["web_1.test"]), (self.host, ["web_1.test", self.host])):
+            server = self.serve_tls("a", "DNS:" + name, host="web_1.test")
+            self.assertEqual(self.open(ca=self.ca)("GET", f"https://{self.host}").text, "ok")
+            self.assertEqual(server.names, handshakes)
 
     def test_a_given_resolver_is_used_and_its_errors_are_those_of_the_library(self):
         self.serve("a", tags=["v1"])
@@ -138,7 +188,21 @@ class Scenarios:
 
 
 class Requests(Scenarios, SdkCase):
-    error = requests.RequestException
+    error, broken, tls_error = requests.RequestException, ConnectionResetError, requests.exceptions.SSLError
+
+    def test_a_file_is_sent_and_an_unread_response_is_a_success(self):
+        server, session = self.serve("a"), self.enterContext(requests.Session())
+        session.mount("http://", holdfast.requests.Adapter(self.client))
+        session.post(self.url, data=io.BytesIO(b"x" * 100_000), stream=True, timeout=PATIENCE).close()
+        self.assertEqual((server.received[0].body, self.outcomes()), (b"x" * 100_000, ["a success"]))
+
+    def test_an_earlier_error_of_the_caller_does_not_make_a_request_repeatable(self):
+        server = self.serve("a", "drop")
+        try:
+            raise requests.ConnectTimeout()
+        except requests.ConnectTimeout:
+            self.assertRaises(self.error, self.open(), "POST", self.url, b"x")
+        self.assertEqual(len(server.received), 1)
 
     def open(self, ca=None, **options):
         session = self.enterContext(requests.Session())
@@ -152,7 +216,15 @@ HTTPX_OPTIONS = {"timeout": PATIENCE, "follow_redirects": True, "verify": ssl.SS
 
 
 class Httpx(Scenarios, SdkCase):
-    error = httpx.TransportError
+    error, broken, tls_error = httpx.TransportError, httpx.ReadError, httpx.ConnectError
+
+    def test_another_base_receives_the_address_and_cannot_require_the_name(self):
+        port, base = self.serve("a").port, httpx.MockTransport(lambda request: httpx.Response(200, text=str(request.url)))
+        with httpx.Client(transport=holdfast.httpx.Transport(self.client, base)) as session:
+            self.assertEqual(session.get(f"https://{self.host}/x").text, f"https://127.0.0.1:{port}/x")
+        self.assertEqual(self.outcomes(), ["a success"])
+        self.assertRaisesRegex(holdfast.InvalidArgumentError, "HTTPTransport", holdfast.httpx.Transport, self.client, base,
+                               require_service_name=True)
 
     def open(self, ca=None, **options):
         base = ca and httpx.HTTPTransport(verify=ssl.create_default_context(cafile=ca))
@@ -162,10 +234,34 @@ class Httpx(Scenarios, SdkCase):
 
 
 class AsyncHttpx(Scenarios, SdkCase):
-    error = httpx.TransportError
+    error, broken, tls_error = httpx.TransportError, httpx.ReadError, (httpx.ConnectError, ssl.SSLError)
 
-    async def stream(self):
+    async def stream(self, error=None):
         yield b"streamed"
+        if error:
+            raise error
+
+    def test_a_cancellation_is_a_failure_unless_the_request_waits_for_the_pool(self):
+        async def trace(event, _):
+            if event.endswith("receive_response_headers.started"):
+                is_sent.set()
+
+        async def run():
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                base = httpx.AsyncHTTPTransport(limits=httpx.Limits(max_connections=1))
+                async with httpx.AsyncClient(transport=holdfast.httpx.AsyncTransport(client, base), timeout=PATIENCE) as session:
+                    hanging = asyncio.create_task(session.get(self.url, extensions={"trace": trace}))
+                    await asyncio.wait_for(is_sent.wait(), PATIENCE)
+                    with self.assertRaises(asyncio.TimeoutError):
+                        await asyncio.wait_for(session.get(self.url), 0.05)
+                    self.assertEqual(self.outcomes(), [])
+                    hanging.cancel()
+                    await asyncio.wait([hanging])
+
+        is_sent = asyncio.Event()
+        self.serve("a", "refuse").server_activate()  # The kernel accepts connections, but no thread responds.
+        asyncio.run(run())
+        self.assertEqual(self.outcomes(), ["a failure"])
 
     def open(self, ca=None, **options):
         run, client = self.enterContext(asyncio.Runner()).run, holdfast.aio.Client(self.endpoint, timeout=PATIENCE)

@@ -1,7 +1,9 @@
 """Registrations from the workers of real web servers: gunicorn, uWSGI and uvicorn."""
+import concurrent.futures
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -12,7 +14,7 @@ import time
 import httpx
 
 from cluster import eventually, free_ports
-from sdk_case import PATIENCE, ROOT, SdkCase
+from sdk_case import PATIENCE, ROOT, SDK, SdkCase
 
 # Each worker reports the health that the test writes to the worker's key.
 APPLICATION = """
@@ -30,6 +32,24 @@ def application(environ, start_response):
     start_response("200 OK", [])
     return []
 """
+# A worker finishes starting, and a request finishes, only when the test has created the file of that name.
+SLOW_START = """
+import os, pathlib, time
+
+def await_file(name):
+    pathlib.Path(f"{os.getpid()}.awaits-{name}").touch()
+    while not os.path.exists(name):
+        time.sleep(0.02)
+
+await_file("start")
+"""
+SLOW_REQUESTS = """
+def application(environ, start_response):
+    await_file("finish")
+    start_response("200 OK", [])
+    return []
+"""
+GUNICORN_CONFIG, = re.findall(r"```python\n(# gunicorn.conf.py.*?)```", (SDK / "README.md").read_text(), re.S)
 UWSGI = ["uwsgi", "--plugin=python3", "--http-socket=127.0.0.1:0", "--module=site_under_test", "--need-app"]
 
 
@@ -63,10 +83,63 @@ class WebServers(SdkCase):
             self.client.put(key, health)
         eventually(lambda: self.health() == [health], f"the instance is {health}", PATIENCE)
 
+    def start_gunicorn(self, workers: int = 2) -> subprocess.Popen[bytes]:
+        self.listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        return self.start(sys.executable, "-m", "gunicorn", f"--workers={workers}", "--timeout=0", "--graceful-timeout=600",
+                          "--log-level=warning", f"--bind=fd://{self.listener.fileno()}", "site_under_test",
+                          pass_fds=(self.listener.fileno(),))
+
+    def use_the_gunicorn_recipe(self, application: str) -> None:
+        (self.directory / "gunicorn.conf.py").write_text(GUNICORN_CONFIG.replace('"web"', repr(self.name)))
+        (self.directory / "site_under_test.py").write_text(SLOW_START + application)
+        (self.directory / "start").touch()
+
+    def waiting(self, name: str) -> list[str]:
+        """Returns the process IDs of the workers that have waited for the file."""
+        return [path.stem for path in self.directory.glob("*.awaits-" + name)]
+
+    def reload_slowly(self, master: subprocess.Popen[bytes]) -> None:
+        """Returns when the old workers have exited, and before a new worker has started."""
+        old = self.waiting("start")
+        (self.directory / "start").unlink()
+        master.send_signal(signal.SIGHUP)
+        eventually(lambda: len(self.waiting("start")) == 2 * len(old) and not any(os.path.exists("/proc/" + pid) for pid in old),
+                   "new workers replace the old workers", PATIENCE)
+
+    def test_the_gunicorn_recipe_survives_a_reload_and_deregisters_before_the_last_request_ends(self) -> None:
+        self.use_the_gunicorn_recipe(SLOW_REQUESTS)
+        master = self.start_gunicorn(workers=1)
+        pool, address = self.enterContext(concurrent.futures.ThreadPoolExecutor()), self.listener.getsockname()
+
+        def get() -> concurrent.futures.Future[httpx.Response]:
+            return pool.submit(httpx.get, "http://%s:%d" % address, timeout=2 * PATIENCE, trust_env=False)
+
+        (self.directory / "finish").touch()
+        self.assertEqual(get().result().status_code, 200)
+        self.reload_slowly(master)
+        self.assertEqual(self.health(), ["passing"])
+        (self.directory / "finish").unlink()
+        response = get()
+        (self.directory / "start").touch()
+        eventually(lambda: len(self.waiting("finish")) == 2, "the new worker receives the request", PATIENCE)
+        master.terminate()
+        eventually(lambda: not self.health(), "the master deregisters the instance", PATIENCE)
+        (self.directory / "finish").touch()
+        self.assertEqual((response.result().status_code, master.wait(PATIENCE)), (200, 0))
+
+    def test_the_gunicorn_recipe_keeps_an_instance_listed_that_the_workers_share(self) -> None:
+        self.use_the_gunicorn_recipe(APPLICATION)
+        master = self.start_gunicorn()
+        old = self.await_workers(2)
+        self.reload_slowly(master)
+        self.assertEqual(self.health(), ["passing"])
+        (self.directory / "start").touch()
+        self.report([key for key in self.await_workers(4) if key not in old], "warning")
+        master.terminate()
+        self.assertEqual((master.wait(PATIENCE), self.health()), (0, []))
+
     def test_gunicorn_workers_share_an_instance_until_the_last_worker_exits(self) -> None:
-        listener = self.enterContext(socket.create_server(("127.0.0.1", 0))).fileno()
-        master = self.start(sys.executable, "-m", "gunicorn", "--workers=2", "--timeout=0", "--log-level=warning",
-                            f"--bind=fd://{listener}", "site_under_test", pass_fds=(listener,))
+        master = self.start_gunicorn()
         workers = self.await_workers(2)
         for health in ("warning", "passing"):
             self.report(workers, health)
