@@ -18,6 +18,7 @@
       <properties>
         <jackson.version>2.x</jackson.version>
         <junit.version>debian</junit.version>
+        <okhttp.version>debian</okhttp.version>
         <surefire.version>2.22.3</surefire.version>
       </properties>
       <!-- Debian's repository contains no checksums. -->

@@ -23,6 +23,8 @@
     <!-- These versions are in Maven Central. debian-settings.xml overrides them with Debian's versions. -->
     <jackson.version>2.18.2</jackson.version>
     <junit.version>5.9.2</junit.version>
+    <!-- The oldest supported version, so that the SDK cannot use a newer API. -->
+    <okhttp.version>3.13.1</okhttp.version>
     <surefire.version>2.22.2</surefire.version>
   </properties>
 
@@ -31,6 +33,19 @@
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
       <version>${jackson.version}</version>
+    </dependency>
+    <!-- Only OkHttpTransport and HoldfastExtension need these two, and applications do not inherit them. -->
+    <dependency>
+      <groupId>com.squareup.okhttp3</groupId>
+      <artifactId>okhttp</artifactId>
+      <version>${okhttp.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter-api</artifactId>
+      <version>${junit.version}</version>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>

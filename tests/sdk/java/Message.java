@@ -62,6 +62,13 @@ final class Message {
         return Duration.ofMillis(integer(name));
     }
 
+    Map<String, String> texts(String name) {
+        Map<String, String> pairs = new LinkedHashMap<>();
+        ((Message) fields.getOrDefault(name, new Message())).fields
+                .forEach((key, value) -> pairs.put(key, (String) value));
+        return pairs;
+    }
+
     <T> List<T> list(String name, Class<T> type) {
         return ((List<?>) fields.getOrDefault(name, List.of())).stream().map(type::cast).toList();
     }

@@ -52,6 +52,7 @@ final class Operations {
             case "leader" -> leader(client.leader(request.text("name")));
             case "is_stale" -> staleness(handle(request, Resolver.class));
             case "pick" -> pick(request).map(Operations::instance).orElse(Message.of("instance", null));
+            case "call" -> handle(request, Caller.class).call(request);
             default -> {
                 runWithoutResult(request);
                 yield new Message();
@@ -77,6 +78,9 @@ final class Operations {
                     request.text("service"), Requests.instance(request), Requests.registerOptions(request)));
             case "set_health" -> handle(request, Registration.class)
                     .setHealth(Health.valueOf(request.text("health").toUpperCase(Locale.ROOT)));
+            case "update" -> handle(request, Registration.class)
+                    .update(instance -> Requests.withProperties(instance, request));
+            case "caller" -> handles.put(id, new Caller(client, request));
             case "drain" -> handle(request, Registration.class).drain(request.millis("wait_ms"));
             case "resolver" -> resolver(id, request);
             default -> throw new UnsupportedOperationException(request.text("op"));
@@ -264,7 +268,8 @@ final class Operations {
     }
 
     private static Message staleness(Resolver resolver) {
-        return Message.of("stale", resolver.isStale()).with("age_ms", resolver.age().toMillis());
+        return Message.of("stale", resolver.isStale()).with("age_ms", resolver.age().toMillis())
+                .with("last_known", resolver.isLastKnown());
     }
 
     private static Message instance(Instance instance) {

@@ -81,6 +81,9 @@ final class Requests {
     static ResolverOptions resolverOptions(Message request) {
         String[] tags = request.list("tags", String.class).toArray(String[]::new);
         ResolverOptions options = ResolverOptions.defaults().tags(tags);
+        if (request.has("near")) {
+            options = options.near(request.text("near"));
+        }
         return request.has("cache_file") ? options.cacheFile(Path.of(request.text("cache_file"))) : options;
     }
 
@@ -115,7 +118,14 @@ final class Requests {
 
     static Instance instance(Message request) {
         int port = request.number("port").intValue();
-        Instance instance = Instance.of(request.text("instance"), request.text("address"), port);
+        return withProperties(Instance.of(request.text("instance"), request.text("address"), port), request);
+    }
+
+    static Instance withProperties(Instance old, Message request) {
+        Instance instance = request.has("zone") ? old.withZone(request.text("zone")) : old;
+        if (request.has("metadata")) {
+            instance = instance.withMetadata(request.texts("metadata"));
+        }
         return request.has("weight") ? instance.withWeight(request.number("weight").intValue()) : instance;
     }
 
@@ -123,6 +133,9 @@ final class Requests {
         RegisterOptions options = RegisterOptions.defaults().ttl(request.millis("ttl_ms"));
         if (request.flag("shared")) {
             options = options.shared();
+        }
+        if (request.flag("outlast_outages")) {
+            options = options.outlastOutages();
         }
         return request.has("check_ms") ? options.ttlCheck(request.millis("check_ms")) : options;
     }

@@ -33,7 +33,8 @@ case $check in
     # PackageTest builds the jars with the sources and the Javadoc.
     maven --quiet -DskipTests -Dmaven.source.skip -Dmaven.javadoc.skip package "$@"
     mkdir "$build/lib"
-    cp "$build"/target/holdfast-client-*.jar /usr/share/java/jackson-core.jar "$build/lib"
+    cp "$build"/target/holdfast-client-*.jar /usr/share/java/jackson-core.jar /usr/share/java/okhttp.jar \
+      /usr/share/java/okio.jar "$build/lib"
     javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -Xlint:all -Werror -encoding UTF-8 -cp "$build/lib/*" \
       -d "$build/programs" tests/sdk/java/*.java examples/orders/*.java
     # The scenarios start the adapter hundreds of times. An archive of its classes saves much of each start, and

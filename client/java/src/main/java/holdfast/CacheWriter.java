@@ -18,6 +18,7 @@ final class CacheWriter {
     private final Supplier<Optional<CacheFile.Contents>> source;
     private final CompletableFuture<Void> closed;
     private volatile boolean isDenied;
+    private volatile boolean hasRead;
 
     private final Monitor monitor = new Monitor();
     // Guarded by the monitor.
@@ -55,10 +56,11 @@ final class CacheWriter {
 
     /**
      * Deletes the file after a denial, because a restart during an outage would restore the access. Rejected
-     * credentials delete the file only at the start, because they may be being rotated.
+     * credentials delete the file only before the first successful read, because they may be being rotated.
      */
-    void readFailed(RejectedException error, boolean isStart) {
-        boolean isDenial = error.is("permission_denied") || isStart && Failure.of(error).isAboutCredentials();
+    void readFailed(RejectedException error) {
+        boolean isDenial = error.is("permission_denied")
+                || !hasRead && Failure.of(error).isAboutCredentials();
         if (isDenial && !isDenied) {
             monitor.run(() -> {
                 isDenied = true;
@@ -70,6 +72,7 @@ final class CacheWriter {
 
     /** Allows writes again if the access was denied before. */
     void readSucceeded() {
+        hasRead = true;
         isDenied = false;
     }
 

@@ -214,7 +214,7 @@ public final class ClientBuilder {
     private static Endpoint parse(String endpoint) {
         return Endpoint.parse(Literals.trim(endpoint)).orElseThrow(() -> new IllegalArgumentException(
                 "endpoint \"" + endpoint + "\" is not HOST:PORT, such as 127.0.0.1:2379 or [::1]:2379, "
-                + "with a port from 1 to 65535 and a host name without underscores"));
+                + "with a port from 1 to 65535, or a URL such as https://holdfast.example.com"));
     }
 
     private long timeout() {

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /** A configured or discovered HOST:PORT. An IPv6 host has brackets. */
 record Endpoint(String host, int port) {
-    private static final Pattern SYNTAX = Pattern.compile("(?i)(?:https?://)?([^/?#]+:\\d{1,5})/?");
+    private static final Pattern SYNTAX = Pattern.compile("(?i)(https?://)?([^/?#@]+?)(?::(\\d{1,5}))?/?");
     private static final Pattern LITERAL = Pattern.compile("\\[.*]|\\d+(\\.\\d+){3}");
 
     /** One way to reach an endpoint. The socket address is the proxy's if the endpoint is proxied. */
@@ -30,15 +30,25 @@ record Endpoint(String host, int port) {
         }
     }
 
-    /** Accepts HOST:PORT or a URL without a path. */
+    /** Accepts HOST:PORT or a URL without a path. A URL without a port has the port of its scheme. */
     static Optional<Endpoint> parse(String text) {
-        try {
-            return Optional.of(SYNTAX.matcher(text)).filter(Matcher::matches)
-                    .map(match -> URI.create("http://" + match.group(1)))
-                    .filter(uri -> uri.getPort() > 0 && uri.getPort() <= 65_535)
-                    .map(uri -> new Endpoint(uri.getHost(), uri.getPort()));
-        } catch (IllegalArgumentException e) {
+        Matcher match = SYNTAX.matcher(text);
+        if (!match.matches() || match.group(1) == null && match.group(3) == null) {
             return Optional.empty();
+        }
+        int port = match.group(3) != null ? Integer.parseInt(match.group(3))
+                : match.group(1).equalsIgnoreCase("https://") ? 443 : 80;
+        return port > 0 && port <= 65_535 && isHost(match.group(2))
+                ? Optional.of(new Endpoint(match.group(2), port)) : Optional.empty();
+    }
+
+    /** URI rejects underscores, which the names of Docker Compose contain. */
+    private static boolean isHost(String text) {
+        String strict = text.replace('_', 'x');
+        try {
+            return strict.equals(URI.create("http://" + strict).getHost());
+        } catch (IllegalArgumentException e) {
+            return false;
         }
     }
 

@@ -117,6 +117,9 @@ final class Follower<T> {
     }
 
     private void start(Deadline deadline) throws InterruptedException {
+        if (core.outage().hasFallenBack() && startWithoutWaiting()) {
+            return;
+        }
         Keys.Read first;
         try {
             first = read(deadline);
@@ -125,9 +128,8 @@ final class Follower<T> {
             if (!e.is("unavailable")) {
                 throw e;
             }
-            startFromCache(e);
-            subscription.markReady();
-            subscription.fail(e); // Repeats the read in the background.
+            fallBack(e);
+            core.outage().fallBack();
             return;
         }
         try {
@@ -143,6 +145,22 @@ final class Follower<T> {
         }
         subscription.markReady();
         watchAfter(first);
+    }
+
+    /** Returns false without a usable cache file. */
+    private boolean startWithoutWaiting() {
+        try {
+            fallBack(new RejectedException("unavailable", core.outage().describe()));
+            return true;
+        } catch (RejectedException unusable) {
+            return false;
+        }
+    }
+
+    private void fallBack(RejectedException outage) {
+        startFromCache(outage);
+        subscription.markReady();
+        subscription.fail(outage); // Repeats the read in the background.
     }
 
     private void restart() throws InterruptedException {
@@ -195,7 +213,7 @@ final class Follower<T> {
     }
 
     private void readFailed(RejectedException error) {
-        cache.ifPresent(writer -> writer.readFailed(error, !subscription.isReady()));
+        cache.ifPresent(writer -> writer.readFailed(error));
     }
 
     private void watchAfter(Keys.Read read) {

@@ -20,6 +20,7 @@ final class Outage {
     private final Monitor monitor = new Monitor();
     /** Counts the buffered streams since a stream has delivered an event. */
     private final AtomicLong bufferedStreams = new AtomicLong();
+    private volatile boolean hasFallenBack;
 
     // Written under the monitor.
     /** Null after a success. */
@@ -50,6 +51,9 @@ final class Outage {
 
     /** Records a response that needed a leader. */
     void succeeded() {
+        if (hasFallenBack) {
+            hasFallenBack = false;
+        }
         if (cause != null) {
             monitor.update(() -> {
                 if (isLogged) {
@@ -62,6 +66,16 @@ final class Outage {
                 pauses.clear();
             });
         }
+    }
+
+    /** Records that a start has used its cache file, or that a registration continues in the background. */
+    void fallBack() {
+        hasFallenBack = true;
+    }
+
+    /** Returns whether a start has already waited for the current outage, so later starts need not wait. */
+    boolean hasFallenBack() {
+        return hasFallenBack;
     }
 
     void streamBuffered(Route route) {

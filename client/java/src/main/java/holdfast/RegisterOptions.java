@@ -5,15 +5,18 @@ import java.time.Duration;
 /** Immutable registration options. Each method returns a changed copy. See docs/guides/services.md. */
 public final class RegisterOptions {
     private static final RegisterOptions DEFAULTS =
-            new RegisterOptions(Leases.DEFAULT_TTL_MILLIS, false, Json.object()).health(Health.PASSING);
+            new RegisterOptions(Leases.DEFAULT_TTL_MILLIS, false, false, Json.object())
+                    .health(Health.PASSING);
 
     private final long ttlMillis;
     private final boolean isShared;
+    private final boolean outlastsOutages;
     private final Json fields;
 
-    private RegisterOptions(long ttlMillis, boolean isShared, Json fields) {
+    private RegisterOptions(long ttlMillis, boolean isShared, boolean outlastsOutages, Json fields) {
         this.ttlMillis = ttlMillis;
         this.isShared = isShared;
+        this.outlastsOutages = outlastsOutages;
         this.fields = fields;
     }
 
@@ -24,7 +27,8 @@ public final class RegisterOptions {
 
     /** Sets how long the instance outlives a process that has crashed. The client renews the lease. */
     public RegisterOptions ttl(Duration ttl) {
-        return new RegisterOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), isShared, fields);
+        return new RegisterOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), isShared,
+                outlastsOutages, fields);
     }
 
     /** Sets the initial health. */
@@ -48,7 +52,19 @@ public final class RegisterOptions {
      * See docs/guides/services.md#shared-registrations.
      */
     public RegisterOptions shared() {
-        return new RegisterOptions(ttlMillis, true, fields);
+        return new RegisterOptions(ttlMillis, true, outlastsOutages, fields);
+    }
+
+    /**
+     * Lets {@code register} return during an outage, and registers the instance in the background.
+     * {@link Registration#isRegistered} is false until then.
+     */
+    public RegisterOptions outlastOutages() {
+        return new RegisterOptions(ttlMillis, isShared, true, fields);
+    }
+
+    boolean outlastsOutages() {
+        return outlastsOutages;
     }
 
     boolean isShared() {
@@ -65,6 +81,6 @@ public final class RegisterOptions {
     }
 
     private RegisterOptions with(String field, Object value) {
-        return new RegisterOptions(ttlMillis, isShared, fields().put(field, value));
+        return new RegisterOptions(ttlMillis, isShared, outlastsOutages, fields().put(field, value));
     }
 }

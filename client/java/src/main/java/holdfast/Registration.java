@@ -8,7 +8,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.UnaryOperator;
 
 /**
  * A registered service instance. The client registers the instance again after a lost lease, but not after an
@@ -31,11 +33,18 @@ public final class Registration implements AutoCloseable {
     private final Runnable stop = () -> closing.complete(null);
     private final HealthReports reports = new HealthReports();
     private volatile boolean needsRepair;
+    /** Orders the calls of {@link #update}, so that each call changes the result of the previous call. */
+    private final ReentrantLock updating = new ReentrantLock(true);
+    /** The properties of an update that has failed because of an outage, or null. */
+    private final AtomicReference<Instance> deferred = new AtomicReference<>();
 
     /** Sends one request at a time, so that an older health cannot overwrite a newer one. */
     private final ReentrantLock mutex = new ReentrantLock(true);
     // Written under the mutex.
-    private final Json instance;
+    /** The options and the health of the instance. */
+    private final Json fields;
+    private volatile Instance instance;
+    /** Null until the first lease is granted. */
     private volatile Lease lease;
     private volatile boolean isListed;
     private String loggedCode = "";
@@ -50,14 +59,15 @@ public final class Registration implements AutoCloseable {
         Arguments.require(!WILDCARDS.contains(instance.address()),
                 "%s is a wildcard address; use the address that other machines connect to",
                 instance.address());
-        this.instance = instance.addTo(options.fields());
+        this.instance = instance;
+        fields = options.fields();
         id = instance.id();
         this.options = options;
     }
 
     Registration open() throws InterruptedException {
         try {
-            register();
+            start();
             core.onClose(stop);
         } catch (InterruptedException | RuntimeException e) {
             if (lease != null) {
@@ -72,6 +82,23 @@ public final class Registration implements AutoCloseable {
             core.forget(stop);
         });
         return this;
+    }
+
+    private void start() throws InterruptedException {
+        if (!options.outlastsOutages() || !core.outage().hasFallenBack()) {
+            try {
+                register(instance, core.deadline());
+                return;
+            } catch (RejectedException | UnknownOutcomeException e) {
+                if (!options.outlastsOutages() || !codeOf(e).equals("unavailable")) {
+                    throw e;
+                }
+                core.outage().fallBack();
+            }
+        }
+        Core.LOG.log(Level.WARNING,
+                "registering " + this + " in the background: " + core.outage().describe());
+        needsRepair = true;
     }
 
     /** Returns whether the instance is registered, as far as the client knows. */
@@ -104,6 +131,35 @@ public final class Registration implements AutoCloseable {
         var report = reports.create(health, "");
         Deadline deadline = core.deadline();
         return core.tasks().start(() -> send(report, deadline));
+    }
+
+    /**
+     * Changes the weight, tags, metadata, zone or version, as in {@code update(old -> old.withWeight(0))}. If
+     * no member is reachable, the call fails, and the client sends the new properties after the outage. If
+     * the cluster rejects the new properties, the instance keeps its old properties.
+     *
+     * @throws IllegalArgumentException if the function changes the ID, the address or the port
+     */
+    public void update(UnaryOperator<Instance> change) throws InterruptedException {
+        Deadline deadline = core.deadline();
+        updating.lockInterruptibly();
+        try {
+            Instance old = latest();
+            Instance next = Objects.requireNonNull(change.apply(old), "the updated instance");
+            Arguments.require(next.id().equals(id) && next.hostPort().equals(old.hostPort()),
+                    "an update cannot change the ID, the address or the port; register another instance");
+            try {
+                core.call((Tasks.Action) () -> exclusively(deadline, () -> replace(next, deadline)));
+            } catch (RejectedException | UnknownOutcomeException | InterruptedException e) {
+                if (codeOf(e).equals("unavailable")) {
+                    deferred.set(next);
+                    requestRepair();
+                }
+                throw e;
+            }
+        } finally {
+            updating.unlock();
+        }
     }
 
     /**
@@ -158,7 +214,7 @@ public final class Registration implements AutoCloseable {
         return new Call(core, Call.Kind.IDEMPOTENT, method, request).orderedBy(lease, lease.nextSequence());
     }
 
-    private Json update(String method, Json request, Deadline deadline) throws InterruptedException {
+    private Json write(String method, Json request, Deadline deadline) throws InterruptedException {
         Call call = call(method, request);
         Json response = call.run(deadline);
         updatedAt = core.clock().now();
@@ -185,25 +241,66 @@ public final class Registration implements AutoCloseable {
 
     private void defer(Report report) {
         reports.defer(report);
+        requestRepair();
+    }
+
+    private void requestRepair() {
         needsRepair = true;
-        lease.wake();
+        Optional.ofNullable(lease).ifPresent(Lease::wake);
+    }
+
+    private Instance latest() {
+        return Objects.requireNonNullElseGet(deferred.get(), () -> instance);
     }
 
     private void accepted(Report report) {
-        report.addTo(instance);
+        report.addTo(fields);
         reports.accept(report);
     }
 
-    private void mark(Report report, Deadline deadline) throws InterruptedException {
+    private void requireActive() {
         if (closing.isDone()) {
             throw new ClientClosedException("registration");
         } else if (deregistered.isDone()) {
             throw new RejectedException("instance_not_found", this + " was deregistered by an operator");
-        } else if (reports.isSuperseded(report)) {
+        }
+    }
+
+    private void replace(Instance next, Deadline deadline) throws InterruptedException {
+        requireActive();
+        try {
+            register(next, deadline);
+        } catch (RejectedException e) {
+            if (!recover(e.code())) {
+                throw e;
+            }
+            register(next, deadline);
+        }
+        deferred.set(null);
+    }
+
+    /** Returns whether another registration can succeed after this error. */
+    private boolean recover(String code) {
+        if (code.equals("lease_not_found")) {
+            lease.end("it has expired");
+            return true;
+        } else if (code.equals("not_enabled") && revision != 0) {
+            revision = 0;
+            return true;
+        }
+        return false;
+    }
+
+    private void mark(Report report, Deadline deadline) throws InterruptedException {
+        requireActive();
+        if (reports.isSuperseded(report)) {
+            return;
+        } else if (updatedAt == null) {
+            defer(report); // The first registration carries the health.
             return;
         }
         try {
-            update("registry/mark", report.addTo(identity()), deadline);
+            write("registry/mark", report.addTo(identity()), deadline);
             accepted(report);
         } catch (RejectedException e) {
             if (!NOT_LISTED.contains(e.code())) {
@@ -221,28 +318,32 @@ public final class Registration implements AutoCloseable {
         isListed = false;
     }
 
-    private void register() throws InterruptedException {
-        Deadline deadline = core.deadline();
+    private void register(Instance properties, Deadline deadline) throws InterruptedException {
         if (lease == null || lease.hasEnded()) {
+            Optional.ofNullable(lease).map(Lease::endCause).ifPresent(this::lose);
             lease = core.leases().grant(options.ttlMillis(), deadline);
         }
-        Json fields = instance.copy().put("lease", lease.id());
+        Json entry = properties.addTo(fields.copy()).put("lease", lease.id());
         Optional<Report> report = reports.pending();
-        report.ifPresent(latest -> latest.addTo(fields));
+        report.ifPresent(latest -> latest.addTo(entry));
         Json request = Json.object().put("service", service).putIf(revision != 0, "registeredAt", revision)
-                .putIf(options.isShared(), "shared", true).put("instance", fields);
-        revision = update("registry/register", request, deadline).number("revision");
+                .putIf(options.isShared(), "shared", true).put("instance", entry);
+        revision = write("registry/register", request, deadline).number("revision");
         isListed = true;
+        instance = properties;
+        deferred.compareAndSet(properties, null);
         report.ifPresent(this::accepted);
     }
 
     private void maintain() throws InterruptedException {
         var backoff = Backoff.forBackground();
         while (!deregistered.isDone()) {
-            lease.awaitRenewal(() -> needsRepair);
+            if (lease != null) {
+                lease.awaitRenewal(() -> needsRepair);
+            }
             needsRepair = false;
             exclusively(Deadline.never(), this::repair);
-            if (needsRepair || lease.hasEnded()) {
+            if (needsRepair || lease == null || lease.hasEnded()) {
                 Tasks.await(core.outage().pause(Backoff.jitter(backoff.nextMillis())));
             } else {
                 backoff.reset();
@@ -254,47 +355,55 @@ public final class Registration implements AutoCloseable {
 
     /** Registers again, or sends the pending report. Each renewal causes another attempt. */
     private void repair() throws InterruptedException {
-        Lease.Renewal renewal = lease.lastRenewal();
-        boolean isNewer = renewal.sent().isAfter(updatedAt);
-        boolean isOutdated = isNewer && renewal.isOutdated(updatedSequence);
-        if (lease.hasEnded()) {
-            lose(lease.endCause());
-        } else if (isNewer && renewal.instances() == 0) {
-            lose("another client has replaced or deregistered the instance");
-        }
+        boolean needsRegistration = updatedAt == null || isLostOrOutdated() || deferred.get() != null;
         Report report = reports.pending().orElse(null);
+        Instance properties = latest();
         try {
-            if (!isListed || isOutdated) {
-                register();
+            if (needsRegistration) {
+                register(properties, core.deadline());
             } else if (report != null) {
                 mark(report, core.deadline());
             }
             loggedCode = "";
         } catch (RejectedException | UnknownOutcomeException e) {
             String code = codeOf(e);
-            switch (code) {
-                case "instance_not_found" -> deregistered.complete(null);
-                case "lease_not_found" -> lease.end("it has expired");
-                case "not_enabled" -> revision = 0;
-                case "unavailable" -> needsRepair = true;
-                default -> {
-                    Core.LOG.log(code.equals(loggedCode) ? Level.DEBUG : Level.WARNING,
-                            "cannot update " + this + ": " + e.getMessage());
-                    loggedCode = code;
-                    if (code.equals("disk_full")) {
-                        needsRepair = true;
-                    }
-                    if (code.equals("invalid_argument")) { // An invalid note would block every registration.
-                        reports.discard(report);
-                    }
+            if (code.equals("instance_not_found")) {
+                deregistered.complete(null);
+            } else if (code.equals("unavailable")) {
+                needsRepair = true;
+            } else if (!recover(code)) {
+                Core.LOG.log(code.equals(loggedCode) ? Level.DEBUG : Level.WARNING,
+                        (updatedAt == null ? "lost the registration of " : "cannot update ") + this + ": "
+                        + e.getMessage());
+                loggedCode = code;
+                // Rejected properties or an invalid note would block every registration.
+                if (code.equals("disk_full")
+                        || !code.equals("not_holder") && deferred.compareAndSet(properties, null)) {
+                    needsRepair = true;
+                } else if (code.equals("invalid_argument")) {
+                    reports.discard(report);
                 }
             }
         }
     }
 
+    private boolean isLostOrOutdated() {
+        Lease.Renewal renewal = lease.lastRenewal();
+        boolean isNewer = renewal.sent().isAfter(updatedAt);
+        if (lease.hasEnded()) {
+            lose(lease.endCause());
+        } else if (isNewer && renewal.instances() == 0) {
+            lose("another client has replaced or deregistered the instance");
+        }
+        return !isListed || isNewer && renewal.isOutdated(updatedSequence);
+    }
+
     /** An instance that disappears only with its lease counts as lost, and may keep receiving traffic. */
     private Void deregister() throws InterruptedException {
         exclusively(Deadline.never(), () -> {
+            if (lease == null) {
+                return;
+            }
             Call call = deregistration();
             try {
                 call.run(core.deadline());

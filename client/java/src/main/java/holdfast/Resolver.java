@@ -1,6 +1,7 @@
 package holdfast;
 
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,7 +11,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 
 /**
@@ -18,12 +18,13 @@ import java.util.function.Consumer;
  * its last instances during an outage, and also if the leases of all instances expire. Reads never block.
  */
 public final class Resolver implements AutoCloseable {
+    private final Core core;
     private final String service;
     private final ResolverOptions options;
     private final Subscription subscription;
     private final Listeners<List<Instance>> listeners;
     private final Optional<CacheWriter> cache;
-    private final Exclusions exclusions = new Exclusions(() -> System.nanoTime() / 1_000_000);
+    private final Router router;
     private final CompletableFuture<Void> firstConfirmation = new CompletableFuture<>();
     /** Whether the current watch has delivered a linearizable list. */
     private volatile boolean isConfirmed;
@@ -31,6 +32,7 @@ public final class Resolver implements AutoCloseable {
     private volatile List<Json> confirmedInstances;
     /** The time in the cache file, or null unless the instances come from that file. */
     private volatile Timestamp cachedAt;
+    private volatile boolean isLastKnown;
 
     // Owned by the listener. The maps are indexed by instance ID.
     private final List<Json> incomplete = new ArrayList<>();
@@ -40,8 +42,10 @@ public final class Resolver implements AutoCloseable {
     private boolean hasOpened;
 
     Resolver(Core core, String service, ResolverOptions options) {
+        this.core = core;
         this.service = Arguments.name("the service name", service);
         this.options = Objects.requireNonNull(options, "options");
+        router = new Router(options.zone(), () -> System.nanoTime() / 1_000_000);
         subscription = new Subscription(core);
         listeners = new Listeners<>(core, subscription);
         cache = options.cacheOf(service)
@@ -50,7 +54,7 @@ public final class Resolver implements AutoCloseable {
 
     Resolver open(Deadline deadline) throws InterruptedException {
         subscription.restartWith("the instances of " + service, this::restart,
-                error -> cache.ifPresent(writer -> writer.readFailed(error, !subscription.isReady())));
+                error -> cache.ifPresent(writer -> writer.readFailed(error)));
         try {
             if (cache.isPresent()) {
                 startWithCache(cache.get().file(), deadline);
@@ -65,25 +69,12 @@ public final class Resolver implements AutoCloseable {
     }
 
     /**
-     * Chooses an instance at random, in proportion to the weights. Skips the instances that
-     * {@link #reportFailure} has excluded, unless all are excluded. The result is empty without instances.
-     * An instance with weight 0 is chosen only if all instances have weight 0.
+     * Chooses an instance in proportion to the weights, from the {@link ResolverOptions#near nearest} zone.
+     * Skips the instances that {@link #reportFailure} has excluded, unless all are excluded. An instance with
+     * weight 0 is chosen only if all instances have weight 0. The result is empty without instances.
      */
     public Optional<Instance> pick() {
-        List<Instance> candidates = exclusions.candidates();
-        if (candidates.isEmpty()) {
-            return Optional.empty();
-        }
-        var random = ThreadLocalRandom.current();
-        long total = candidates.stream().mapToLong(Instance::weight).sum();
-        if (total == 0) {
-            return Optional.of(candidates.get(random.nextInt(candidates.size())));
-        }
-        int index = 0;
-        for (long point = random.nextLong(total); point >= candidates.get(index).weight(); index++) {
-            point -= candidates.get(index).weight();
-        }
-        return Optional.of(candidates.get(index));
+        return router.pick(List.of());
     }
 
     /**
@@ -91,12 +82,12 @@ public final class Resolver implements AutoCloseable {
      * for 5 s, and for up to 80 s if it keeps failing. Do not report a call that you have cancelled.
      */
     public void reportFailure(Instance instance) {
-        exclusions.reportFailure(Objects.requireNonNull(instance, "instance"));
+        router.record(Objects.requireNonNull(instance, "instance"), Router.Outcome.UNREACHABLE);
     }
 
     /** Returns the instances among which {@link #pick} chooses, including the excluded instances. */
     public List<Instance> instances() {
-        return exclusions.instances();
+        return router.instances();
     }
 
     /**
@@ -112,6 +103,11 @@ public final class Resolver implements AutoCloseable {
         return !subscription.feed().hasLeader() || !isConfirmed || subscription.ended().isDone();
     }
 
+    /** Returns whether the leases of all instances have expired, and the last known instances are in use. */
+    public boolean isLastKnown() {
+        return isLastKnown;
+    }
+
     /** Returns the time since a member last confirmed that the list is current. It grows in an outage. */
     public Duration age() {
         Timestamp currentAt = Objects.requireNonNullElseGet(cachedAt, subscription::currentAt);
@@ -123,6 +119,10 @@ public final class Resolver implements AutoCloseable {
     public void close() {
         subscription.close("watch");
         cache.ifPresent(CacheWriter::awaitClosed);
+    }
+
+    Router router() {
+        return router;
     }
 
     /** Takes any member's list first, so that the resolver can start without a quorum. */
@@ -146,9 +146,15 @@ public final class Resolver implements AutoCloseable {
             }
         }
         subscription.start("service", new Listener());
-        awaitConfirmation(deadline);
+        boolean waits = !core.outage().hasFallenBack();
+        if (waits) {
+            awaitConfirmation(deadline);
+        }
         subscription.markReady();
         subscription.awaitReady(deadline); // Throws the error if the watch was rejected.
+        if (waits && !firstConfirmation.isDone()) {
+            core.outage().fallBack();
+        }
         Optional.ofNullable(cachedAt).ifPresent(file::logStart);
     }
 
@@ -217,6 +223,7 @@ public final class Resolver implements AutoCloseable {
             usable.putAll(listed);
         }
         List<Json> selected = usable.values().stream().filter(options::selects).toList();
+        setLastKnown(listed.isEmpty() ? selected.size() : 0);
         publish(selected);
         if (hasOpened) {
             confirm(selected);
@@ -228,9 +235,19 @@ public final class Resolver implements AutoCloseable {
         }
     }
 
+    private void setLastKnown(int count) {
+        if (isLastKnown != count > 0) {
+            isLastKnown = count > 0;
+            core.lanes().log(Level.WARNING, isLastKnown
+                    ? "using the last known instances of service " + service + " (" + count
+                            + "), because the leases of all instances have expired"
+                    : "stopped using the last known instances of service " + service);
+        }
+    }
+
     private void publish(List<Json> selected) {
         List<Instance> instances = selected.stream().map(Instance::from).toList();
-        exclusions.setInstances(instances);
+        router.setInstances(instances);
         listeners.publish(instances);
     }
 

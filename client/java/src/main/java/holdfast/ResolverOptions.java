@@ -7,15 +7,17 @@ import java.util.stream.Stream;
 
 /** The immutable options of a {@link Resolver}. Each method returns a changed copy. */
 public final class ResolverOptions {
-    private static final ResolverOptions DEFAULTS = new ResolverOptions(List.of(), null);
+    private static final ResolverOptions DEFAULTS = new ResolverOptions(List.of(), null, "");
 
     /** Sorted, so that equal filters share a cache file. */
     private final List<String> tags;
     private final Path cacheFile;
+    private final String zone;
 
-    private ResolverOptions(List<String> tags, Path cacheFile) {
+    private ResolverOptions(List<String> tags, Path cacheFile, String zone) {
         this.tags = tags;
         this.cacheFile = cacheFile;
+        this.zone = zone;
     }
 
     /** Returns options without a filter or a cache file. */
@@ -26,7 +28,7 @@ public final class ResolverOptions {
     /** Selects only the instances that have all these tags. */
     public ResolverOptions tags(String... required) {
         Stream<String> checked = Stream.of(required).map(tag -> Arguments.name("a tag", tag));
-        return new ResolverOptions(checked.distinct().sorted().toList(), cacheFile);
+        return new ResolverOptions(checked.distinct().sorted().toList(), cacheFile, zone);
     }
 
     /**
@@ -34,7 +36,19 @@ public final class ResolverOptions {
      * cluster is unavailable.
      */
     public ResolverOptions cacheFile(Path file) {
-        return new ResolverOptions(tags, Arguments.file("the cache file", file));
+        return new ResolverOptions(tags, Arguments.file("the cache file", file), zone);
+    }
+
+    /**
+     * Prefers the instances in this zone, and then the instances whose zone shares the longest prefix with
+     * this zone. An empty string prefers no zone.
+     */
+    public ResolverOptions near(String callerZone) {
+        return new ResolverOptions(tags, cacheFile, Arguments.text("the zone", callerZone));
+    }
+
+    String zone() {
+        return zone;
     }
 
     boolean selects(Json instance) {

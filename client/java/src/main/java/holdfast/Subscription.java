@@ -78,10 +78,6 @@ final class Subscription {
         core.multiplexer().add(feed);
     }
 
-    boolean isReady() {
-        return ready.isDone() && !ready.isCompletedExceptionally();
-    }
-
     void markReady() {
         if (!ended.isDone()) {
             ready.complete(null);

@@ -2,22 +2,32 @@ package holdfast;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
+import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
+import java.security.cert.CertificateParsingException;
+import java.security.cert.X509Certificate;
+import java.util.Collection;
 import java.util.List;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.StandardConstants;
 import javax.net.ssl.TrustManager;
 
 /** The TLS mode of a client, and a context that follows the renewals of its certificate files. */
 final class Tls {
     enum Mode { OFF, OPTIONAL, REQUIRED }
 
+    private static final Integer DNS_NAME = 2; // the type of a subject alternative name
+
     private final Mode mode;
+    private final boolean verifies;
     /** Null if the context never changes. */
     private final TlsFiles files;
     private final Monitor monitor = new Monitor();
@@ -28,13 +38,19 @@ final class Tls {
     private Deadline nextCheck = Deadline.in(0);
 
     Tls(Mode mode, SSLContext context) {
+        this(mode, context, true);
+    }
+
+    private Tls(Mode mode, SSLContext context, boolean verifies) {
         this.mode = mode;
+        this.verifies = verifies;
         this.files = null;
         this.context = context;
     }
 
     Tls(Mode mode, TlsFiles files) {
         this.mode = mode;
+        this.verifies = true;
         this.files = files;
         load();
     }
@@ -47,20 +63,27 @@ final class Tls {
         try {
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(new KeyManager[0], new TrustManager[] {MemberTrust.acceptingAny()}, null);
-            return new Tls(mode, context);
+            return new Tls(mode, context, false);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("this Java runtime does not support TLS", e);
         }
     }
 
-    /** Uses the endpoint's host for verification and SNI, whichever address the connection has. */
+    /**
+     * Uses the endpoint's host for verification and SNI, whichever address the connection has. Call
+     * {@link #verifyName} after the handshake.
+     */
     static SSLEngine engine(SSLContext context, Endpoint endpoint) throws SSLException {
         SSLEngine engine = context.createSSLEngine(endpoint.certificateName(), endpoint.port());
         engine.setUseClientMode(true);
         SSLParameters parameters = engine.getSSLParameters();
-        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        parameters.setEndpointIdentificationAlgorithm(hasUnderscore(endpoint) ? "" : "HTTPS");
         try {
-            if (endpoint.isName()) {
+            if (hasUnderscore(endpoint)) {
+                byte[] name = endpoint.certificateName().getBytes(StandardCharsets.US_ASCII);
+                parameters.setServerNames(
+                        List.of(new SNIServerName(StandardConstants.SNI_HOST_NAME, name) { }));
+            } else if (endpoint.isName()) {
                 parameters.setServerNames(List.of(new SNIHostName(endpoint.certificateName())));
             }
         } catch (IllegalArgumentException e) {
@@ -68,6 +91,31 @@ final class Tls {
         }
         engine.setSSLParameters(parameters);
         return engine;
+    }
+
+    /** Verifies a name with an underscore, which the JDK rejects. The JDK has verified every other name. */
+    void verifyName(SSLEngine engine, Endpoint endpoint) throws SSLException {
+        if (!verifies || !hasUnderscore(endpoint)) {
+            return;
+        }
+        String host = endpoint.certificateName();
+        String wildcard = host.contains(".") ? "*" + host.substring(host.indexOf('.')) : host;
+        Collection<List<?>> names;
+        try {
+            names = ((X509Certificate) engine.getSession().getPeerCertificates()[0])
+                    .getSubjectAlternativeNames();
+        } catch (CertificateParsingException e) {
+            throw new SSLException(e);
+        }
+        if (names == null || names.stream().filter(name -> DNS_NAME.equals(name.get(0)))
+                .map(name -> (String) name.get(1))
+                .noneMatch(name -> name.equalsIgnoreCase(host) || name.equalsIgnoreCase(wildcard))) {
+            throw new SSLPeerUnverifiedException("the certificate has no DNS name that matches " + host);
+        }
+    }
+
+    private static boolean hasUnderscore(Endpoint endpoint) {
+        return endpoint.isName() && endpoint.host().contains("_");
     }
 
     boolean isOn() {

@@ -7,6 +7,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLHandshakeException;
 
 /**
@@ -124,9 +125,11 @@ final class Transport {
                 if (route.address().isProxied()) {
                     tunnel(new Connection(tcp, null), endpoint, deadline);
                 }
-                var secured = new TlsWire(tcp, Tls.engine(context, endpoint));
+                SSLEngine engine = Tls.engine(context, endpoint);
+                var secured = new TlsWire(tcp, engine);
                 wire = secured;
                 secured.handshake(limit(deadline, HANDSHAKE_MILLIS));
+                tls.verifyName(engine, endpoint);
             }
             isConnected = true;
             return new Connection(wire, context);

@@ -13,14 +13,23 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Invalid input is rejected immediately, with a message that names the cause. */
 class OptionsTest extends ServerTestBase {
     @ParameterizedTest
-    @ValueSource(strings = {"127.0.0.1", "127.0.0.1:0", "127.0.0.1:70000", "127.0.0.1:1/v1", ""})
+    @ValueSource(strings = {"127.0.0.1", "127.0.0.1:0", "127.0.0.1:70000", "127.0.0.1:1/v1", "", "https://",
+        "https://a:", "http://::1", "a:1:2", "https://a/v1"})
     void anInvalidEndpointIsNamed(String endpoint) {
         assertInvalid("\"" + endpoint + "\" is not HOST:PORT", () -> builder(endpoint).build());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"HTTPS://a.test, a.test:443", "http://a.test/, a.test:80", "https://[::1], [::1]:443",
+        "[::1]:7, [::1]:7", "app_holdfast_1:2379, app_holdfast_1:2379"})
+    void anEndpointCanOmitThePortOfItsSchemeAndContainUnderscores(String text, String expected) {
+        assertEquals(expected, Endpoint.parse(text).orElseThrow().toString());
     }
 
     @ParameterizedTest
@@ -32,6 +41,12 @@ class OptionsTest extends ServerTestBase {
     @Test
     void aWildcardAddressIsNotRegistered() {
         assertInvalid("wildcard address", () -> client.register(name, Instance.of("i", "0.0.0.0", 80)));
+    }
+
+    @Test
+    void anUpdateCannotMoveAnInstance() throws Exception {
+        Registration registration = client.register(name, Instance.of("i", "127.0.0.1", 80));
+        assertInvalid("cannot change", () -> registration.update(old -> Instance.of("i", "127.0.0.1", 81)));
     }
 
     @Test

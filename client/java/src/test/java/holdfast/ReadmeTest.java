@@ -12,7 +12,7 @@ import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the code in README.md. */
+/** Compiles the code in README.md, and runs the examples that have a main method. */
 class ReadmeTest extends ServerTestBase {
     @TempDir
     Path directory;
@@ -30,8 +30,10 @@ class ReadmeTest extends ServerTestBase {
             // Compiling in this process loads the compiler only once.
             assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null, "-proc:none",
                     "-cp", classPath, file.toString()));
-            outputs.add(Programs.java(directory, "-cp", ".:" + classPath, main)
-                    .replaceAll("token [1-9]\\d*", "token N"));
+            if (source.contains("void main(")) {
+                outputs.add(Programs.java(directory, "-cp", ".:" + classPath, main)
+                        .replaceAll("token [1-9]\\d*", "token N"));
+            }
         }
         assertEquals(List.of("workers: 4\nweb: 127.0.0.1:8081\ndeploying with token N\n1.4\n",
                 "reporting\nleading with Pool[size=8]\n", "the write was fenced off\n"), outputs);

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.testing.TestServer;
+import java.io.IOException;
 import java.net.ProxySelector;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -116,21 +117,24 @@ class TlsTest extends ServerTestBase {
         }
     }
 
-    @Test
-    void aProxyTunnelsLargeValuesToANameThatOnlyTheProxyResolves() throws Exception {
-        try (var proxy = new RawServer(near -> {
-            assertContains(RawServer.readThrough(near, "\r\n\r\n"), "CONNECT member.test:2379 HTTP/1.1");
-            try (var far = new Socket("127.0.0.1", Endpoint.parse(secured.endpoint()).orElseThrow().port())) {
-                RawServer.write(near, "HTTP/1.0 200 Connection established\r\n\r\n");
-                var responses = far.getInputStream();
-                new Thread(new FutureTask<>(() -> responses.transferTo(near.getOutputStream()))).start();
-                near.getInputStream().transferTo(far.getOutputStream());
-            }
-        }); var proxied = builder("member.test:2379").certs(certs).proxy(ProxySelector.of(proxy.address()))
-                .build()) {
+    @ParameterizedTest
+    @ValueSource(strings = {"member.test:2379", "app_member_1:2379", "member_1.pods.test:2379"})
+    void aProxyTunnelsLargeValuesToANameThatOnlyTheProxyResolves(String endpoint) throws Exception {
+        try (var proxy = tunnel(endpoint); var proxied = builder(endpoint).certs(certs)
+                .proxy(ProxySelector.of(proxy.address())).build()) {
             String value = "0123456789".repeat(50_000);
             proxied.put(name, value);
             assertEquals(value, proxied.get(name).orElseThrow().text());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"other.test:2379", "app_member_2:2379", "a.member_1.pods.test:2379"})
+    void aCertificateForAnotherNameIsRejected(String endpoint) throws Exception {
+        try (var proxy = tunnel(endpoint); var wary = builder(endpoint).certs(certs)
+                .proxy(ProxySelector.of(proxy.address())).timeout(Duration.ofSeconds(1)).build()) {
+            eventually("the name is reported", () -> assertThrows(RejectedException.class,
+                    () -> wary.get(name)).getMessage().contains("DNS name"));
         }
     }
 
@@ -163,6 +167,18 @@ class TlsTest extends ServerTestBase {
         }
     }
 
+    private static RawServer tunnel(String endpoint) throws IOException {
+        return new RawServer(near -> {
+            assertContains(RawServer.readThrough(near, "\r\n\r\n"), "CONNECT " + endpoint + " HTTP/1.1");
+            try (var far = new Socket("127.0.0.1", Endpoint.parse(secured.endpoint()).orElseThrow().port())) {
+                RawServer.write(near, "HTTP/1.0 200 Connection established\r\n\r\n");
+                var responses = far.getInputStream();
+                new Thread(new FutureTask<>(() -> responses.transferTo(near.getOutputStream()))).start();
+                near.getInputStream().transferTo(far.getOutputStream());
+            }
+        });
+    }
+
     private ClientBuilder withKey(String file) {
         return builder(secured.endpoint()).ca(certs.resolve("ca.pem"))
                 .clientCertificate(directory.resolve("cert.pem"), directory.resolve(file));
@@ -180,6 +196,7 @@ class TlsTest extends ServerTestBase {
         Files.copy(certs.resolve("ca-key.pem"), target.resolve("issuer-key.pem"));
         openssl(target, "req -x509 -newkey " + algorithm + " -nodes -subj /CN=test -CA issuer.pem"
                 + " -CAkey issuer-key.pem -addext subjectAltName=IP:127.0.0.1,DNS:member.test"
+                + ",DNS:app_member_1,DNS:*.pods.test"
                 + " -addext basicConstraints=CA:FALSE -keyout key.pem -out cert.pem");
     }
 

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import holdfast.HoldfastClient;
-import java.io.File;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -16,28 +15,27 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
- * A real cluster of one member on free loopback ports, for the tests of programs that use Holdfast. The
- * server ignores the {@code HOLDFAST_*} variables, and stops when it is closed or the JVM exits.
+ * A real cluster of one member, for the tests of programs that use Holdfast. The server runs
+ * {@code holdfastd --dev}, which ignores the {@code HOLDFAST_*} variables and exits with the JVM.
  */
 public final class TestServer implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
-    private static final Pattern READY = Pattern.compile("event=ready .*\\bendpoint=(\\S+)\\s");
+    private static final long STOP_SECONDS = 10;
 
-    private final Path directory;
     private final Process process;
-    private final Thread exitHook = new Thread(this::stop, "holdfast-test-server");
+    private final String endpoint;
     private final List<HoldfastClient> clients = new CopyOnWriteArrayList<>();
-    private String endpoint;
 
-    private TestServer(Path directory, Process process) {
-        this.directory = directory;
+    private TestServer(Process process, String endpoint) {
         this.process = process;
+        this.endpoint = endpoint;
     }
 
     /**
@@ -64,44 +62,47 @@ public final class TestServer implements AutoCloseable {
 
     private static TestServer launch(String program, String... arguments)
             throws IOException, InterruptedException {
-        Path directory = Files.createTempDirectory("holdfast-");
-        var builder = new ProcessBuilder(program, "--data-dir", directory.resolve("data").toString(),
-                "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0");
-        builder.command().addAll(List.of(arguments));
-        builder.environment().keySet().removeIf(name -> name.startsWith("HOLDFAST_"));
-        builder.redirectErrorStream(true).redirectOutput(directory.resolve("log").toFile());
-        TestServer server;
+        Path log = Files.createTempFile("holdfast-", ".log");
+        Process process = null;
+        String endpoint = null;
         try {
-            server = new TestServer(directory, builder.start());
-        } catch (IOException e) {
-            delete(directory.toFile());
-            throw new IOException("cannot start " + program + "; add holdfastd to PATH, or set "
-                    + "HOLDFAST_BIN to the program or its directory", e);
-        }
-        try {
-            Runtime.getRuntime().addShutdownHook(server.exitHook);
-            server.awaitReady();
-            return server;
-        } finally {
-            if (server.endpoint == null) {
-                server.close();
+            process = spawn(program, log, arguments);
+            endpoint = readEndpoint(process);
+            if (endpoint == null) {
+                throw new IOException("holdfastd --dev has exited or was not ready within a minute. "
+                        + "TestServer needs holdfastd 0.6.0 or later.\n"
+                        + new String(Files.readAllBytes(log), UTF_8));
             }
+            return new TestServer(process, endpoint);
+        } finally {
+            if (process != null && endpoint == null) {
+                stop(process);
+            }
+            Files.delete(log);
         }
     }
 
-    private void awaitReady() throws IOException, InterruptedException {
-        long start = System.nanoTime();
-        while (true) {
-            boolean isAlive = process.isAlive();
-            String log = new String(Files.readAllBytes(directory.resolve("log")), UTF_8);
-            Matcher ready = READY.matcher(log);
-            if (ready.find()) {
-                endpoint = ready.group(1);
-                return;
-            } else if (!isAlive || System.nanoTime() - start > TIMEOUT.toNanos()) {
-                throw new IOException("holdfastd has exited or was not ready within a minute:\n" + log);
-            }
-            Thread.sleep(10);
+    private static Process spawn(String program, Path log, String... arguments) throws IOException {
+        var builder = new ProcessBuilder(program, "--dev").redirectError(log.toFile());
+        builder.command().addAll(List.of(arguments));
+        try {
+            return builder.start();
+        } catch (IOException e) {
+            throw new IOException("cannot start " + program + "; add holdfastd to PATH, or set "
+                    + "HOLDFAST_BIN to the program or its directory", e);
+        }
+    }
+
+    /** Returns null if the process exits or is not ready in time. */
+    private static String readEndpoint(Process process) throws InterruptedException {
+        var line = new FutureTask<>(process.inputReader(UTF_8)::readLine);
+        var reader = new Thread(line, "holdfast-test-server");
+        reader.setDaemon(true);
+        reader.start();
+        try {
+            return line.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            return null;
         }
     }
 
@@ -137,27 +138,17 @@ public final class TestServer implements AutoCloseable {
         }
     }
 
-    /** Closes the server's clients, kills the server, and deletes its data. */
+    /** Closes the server's clients, and stops the server, which deletes its data. */
     @Override
     public void close() {
         clients.forEach(HoldfastClient::close);
-        stop();
-        try {
-            Runtime.getRuntime().removeShutdownHook(exitHook);
-        } catch (IllegalStateException expected) {
-            // The JVM is exiting, and stopping twice is harmless.
-        }
+        stop(process);
     }
 
-    private void stop() {
+    /** Sends SIGTERM first, because a killed server leaves its data behind. */
+    private static void stop(Process process) {
+        process.destroy();
+        process.onExit().completeOnTimeout(process, STOP_SECONDS, TimeUnit.SECONDS).join();
         process.destroyForcibly().onExit().join();
-        delete(directory.toFile());
-    }
-
-    private static void delete(File file) {
-        for (File child : Objects.requireNonNullElse(file.listFiles(), new File[0])) {
-            delete(child);
-        }
-        file.delete();
     }
 }

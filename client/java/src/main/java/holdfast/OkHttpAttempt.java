@@ -1,0 +1,165 @@
+package holdfast;
+
+import holdfast.Router.Outcome;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.ProtocolException;
+import java.net.SocketException;
+import java.net.SocketTimeoutException;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import javax.net.ssl.SSLException;
+import okhttp3.HttpUrl;
+import okhttp3.Interceptor.Chain;
+import okhttp3.Request;
+import okhttp3.Response;
+
+/**
+ * Sends a request to one instance, and records the outcome.
+ *
+ * <pre>
+ * run -> OkHttp's retries and redirects, cookies, cache, connection -> interceptNetwork -> instance
+ * </pre>
+ *
+ * OkHttp repeats even a POST after a broken connection or status 408 or 503, and resolves a redirect against
+ * the internal URL. The network interceptor hides these results from OkHttp, and {@link #run} restores them.
+ */
+final class OkHttpAttempt {
+    private static final Set<String> IDEMPOTENT_METHODS = Set.of("GET", "HEAD", "OPTIONS");
+    /** OkHttp neither follows nor caches a response with this status. */
+    private static final int FINAL_STATUS = 599;
+
+    private enum Retry { NEVER, WITHIN_BUDGET, ALWAYS }
+
+    /** OkHttp never repeats a request after a ProtocolException. */
+    private static final class FinalError extends ProtocolException {
+        private static final long serialVersionUID = 1;
+    }
+
+    private final Chain chain;
+    private final Request request;
+    private final Router router;
+    private final Instance instance;
+    private final Deadline deadline;
+    private final AtomicBoolean isRecorded = new AtomicBoolean();
+
+    // Owned by the thread of the call.
+    /** The status that the network interceptor has received, or 0. */
+    private int status;
+    /** The error that occurred after the request may have been sent, or null. */
+    private IOException networkError;
+    private boolean hasInvalidBody;
+    private Retry retry = Retry.NEVER;
+
+    OkHttpAttempt(Chain chain, Request request, Router router, Instance instance, Deadline deadline) {
+        this.chain = chain;
+        this.request = request;
+        this.router = router;
+        this.instance = instance;
+        this.deadline = deadline;
+    }
+
+    Response run(HttpUrl internal) throws IOException {
+        Request.Builder routed = request.newBuilder().url(internal).tag(OkHttpAttempt.class, this);
+        if (request.header("Host") == null) {
+            HttpUrl url = request.url();
+            boolean hasPort = url.port() != HttpUrl.defaultPort(url.scheme());
+            routed.header("Host", url.host() + (hasPort ? ":" + url.port() : ""));
+        }
+        Response response;
+        try {
+            response = chain.proceed(routed.build());
+        } catch (IOException e) {
+            throw failed(e);
+        }
+        Response.Builder restored = response.newBuilder().request(request);
+        if (response.networkResponse() == null) {
+            return restored.build(); // The response comes from the cache.
+        }
+        int code = response.code() == FINAL_STATUS && status != 0 ? status : response.code();
+        if (code != response.code()) {
+            restored.code(code).networkResponse(response.networkResponse().newBuilder().code(code).build());
+        }
+        if (code >= 500) {
+            record(Outcome.FAILURE);
+        } else if (code == 101) { // A WebSocket has no body.
+            record(Outcome.SUCCESS);
+        } else {
+            restored.body(OkHttpBodies.observe(response.body(), this::bodyEnded));
+        }
+        return restored.build();
+    }
+
+    /** Returns whether the request may be repeated after {@link #run} has failed. */
+    boolean takeRetry() {
+        return retry == Retry.ALWAYS || retry == Retry.WITHIN_BUDGET && router.takeRetry();
+    }
+
+    static Response interceptNetwork(Chain network) throws IOException {
+        Request sent = network.request();
+        if (OkHttpConnector.serviceOf(sent.url().host()) == null) {
+            return network.proceed(sent);
+        }
+        OkHttpAttempt attempt = sent.tag(OkHttpAttempt.class);
+        if (attempt == null) {
+            throw OkHttpConnector.notRouted(sent.url().host());
+        }
+        return attempt.exchange(network, sent);
+    }
+
+    private Response exchange(Chain network, Request sent) throws IOException {
+        Request observed = sent.body() == null ? sent : sent.newBuilder()
+                .method(sent.method(), OkHttpBodies.observe(sent.body(), () -> hasInvalidBody = true))
+                .build();
+        try {
+            Response response = network.proceed(observed);
+            status = response.code();
+            boolean hasFollowUp =
+                    status == 408 || status == 503 || OkHttpInterceptor.REDIRECTS.contains(status);
+            return response.newBuilder().request(sent).code(hasFollowUp ? FINAL_STATUS : status).build();
+        } catch (IOException e) {
+            networkError = e;
+            throw new FinalError();
+        }
+    }
+
+    /** Records the outcome, decides on a retry, and returns the error for the application. */
+    private IOException failed(IOException reported) {
+        IOException error = networkError != null ? networkError : reported;
+        boolean hasGivenUp = chain.call().isCanceled() || Thread.currentThread().isInterrupted()
+                || error instanceof InterruptedIOException && !(error instanceof SocketTimeoutException);
+        if (error instanceof OkHttpConnector.Unreachable unreachable) {
+            record(hasGivenUp ? Outcome.FAILURE : Outcome.UNREACHABLE);
+            retry = hasGivenUp || status != 0 ? Retry.NEVER : Retry.ALWAYS;
+            return unreachable.reason();
+        }
+        boolean isHandshakeFailure = networkError == null && (error instanceof SSLException
+                || error instanceof SocketException || error instanceof SocketTimeoutException
+                || error instanceof EOFException);
+        if (!hasInvalidBody && (networkError != null || isHandshakeFailure || hasGivenUp && status == 0)) {
+            record(Outcome.FAILURE);
+            if (!hasGivenUp && status == 0 && (isHandshakeFailure || isRepeatable())) {
+                retry = Retry.WITHIN_BUDGET;
+            }
+        }
+        return error;
+    }
+
+    private boolean isRepeatable() {
+        return (IDEMPOTENT_METHODS.contains(request.method()) || request.header("Idempotency-Key") != null)
+                && OkHttpBodies.isRepeatable(request.body());
+    }
+
+    /** OkHttp cancels a call at its deadline too. Any other cancellation only closes the body. */
+    private void bodyEnded(boolean hasFailed) {
+        boolean isClosed = chain.call().isCanceled() && !deadline.hasPassed();
+        record(hasFailed && !isClosed ? Outcome.FAILURE : Outcome.SUCCESS);
+    }
+
+    private void record(Outcome outcome) {
+        if (!isRecorded.getAndSet(true)) {
+            router.record(instance, outcome);
+        }
+    }
+}

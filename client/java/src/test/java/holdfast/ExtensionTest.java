@@ -1,0 +1,32 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import holdfast.testing.HoldfastExtension;
+import holdfast.testing.TestServer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** The JUnit extension, as an application uses it. */
+@ExtendWith(HoldfastExtension.class)
+class ExtensionTest {
+    private static final List<HoldfastClient> CLIENTS = new ArrayList<>();
+
+    @RepeatedTest(2)
+    void eachTestHasItsOwnServer(TestServer server) throws InterruptedException {
+        HoldfastClient client = server.client();
+        CLIENTS.add(client);
+        assertEquals(Optional.empty(), client.get("key"));
+        client.put("key", "value");
+    }
+
+    @AfterAll
+    static void theServersAreClosed() {
+        CLIENTS.forEach(client -> assertThrows(ClientClosedException.class, () -> client.get("key")));
+    }
+}

@@ -1,0 +1,237 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.Proxy;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import okhttp3.Cookie;
+import okhttp3.CookieJar;
+import okhttp3.HttpUrl;
+import okhttp3.MediaType;
+import okhttp3.OkHttpClient;
+import okhttp3.Request;
+import okhttp3.RequestBody;
+import okhttp3.Response;
+import okio.BufferedSink;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The parts of the transport that are specific to OkHttp. tests/sdk/calls_test.py covers the policy. */
+class OkHttpTest extends ServerTestBase {
+    private static final RequestBody EMPTY = RequestBody.create(null, new byte[0]);
+
+    @FunctionalInterface
+    private interface Responder {
+        void respond(String head, Socket socket) throws IOException;
+    }
+
+    private final String service = name + "pay_v2";
+    private final String url = "http://" + service + ".service.holdfast/";
+    private final List<RawServer> servers = new ArrayList<>();
+    private final List<String> received = new CopyOnWriteArrayList<>();
+
+    @AfterEach
+    void stopServers() throws IOException {
+        for (RawServer each : servers) {
+            each.close();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {408, 503})
+    void aRequestWithAResponseIsNotRepeated(int status) throws Exception {
+        serve(service, "a", (head, socket) -> reply(socket, status, "Retry-After: 0\r\n", "busy"));
+        Request request = new Request.Builder().url(url).post(EMPTY).build();
+        try (Response response = http().newCall(request).execute()) {
+            assertEquals(status, response.code());
+            assertEquals(status, response.networkResponse().code());
+            assertEquals(url + " busy", response.request().url() + " " + response.body().string());
+        }
+        assertEquals(1, received.size());
+    }
+
+    @Test
+    void redirectsAndCookiesUseTheOriginalUrl() throws Exception {
+        serve(name + "other", "b", (head, socket) -> reply(socket, 200, "", "done"));
+        String other = "http://" + name + "other.service.holdfast/last";
+        serve(service, "a", (head, socket) -> reply(socket, 302,
+                "Set-Cookie: k=v\r\nLocation: " + (head.startsWith("POST") ? "/next" : other) + "\r\n", ""));
+        Request request = new Request.Builder().url(url).header("Authorization", "secret")
+                .post(EMPTY).build();
+        try (Response response = install(new OkHttpClient.Builder().cookieJar(new Jar())).newCall(request)
+                .execute()) {
+            assertEquals(other + " done", response.request().url() + " " + response.body().string());
+        }
+        List.of("GET /next ", "Cookie: k=v", "secret").forEach(part -> assertContains(received.get(1), part));
+        assertContains(received.get(2), "Host: " + name + "other.service.holdfast\r\n");
+        assertTrue(!received.get(2).contains("secret") && !received.get(2).contains("k=v"), received.get(2));
+        try (Response response = install(new OkHttpClient.Builder().followRedirects(false)).newCall(request)
+                .execute()) {
+            assertEquals("302 /next", response.code() + " " + response.header("Location"));
+        }
+    }
+
+    @Test
+    void onlyOtherHostsUseTheProxy() throws Exception {
+        RawServer proxy = listen((head, socket) -> reply(socket, 200, "", "proxy"));
+        serve(service, "a", (head, socket) -> reply(socket, 200, "", "instance"));
+        OkHttpClient http = install(new OkHttpClient.Builder()
+                .proxy(new Proxy(Proxy.Type.HTTP, proxy.address())));
+        assertEquals("instance", get(http, "http://" + service + ".Service.HOLDFAST./"));
+        assertEquals("proxy", get(http, "http://other.test/"));
+    }
+
+    @Test
+    void instancesWithTheSamePortHaveTheirOwnConnections() throws Exception {
+        RawServer shared = listen((head, socket) -> reply(socket, 200, "", "" + socket.getPort()));
+        for (String host : List.of("pay_1", "pay_2")) {
+            client.register(service, Instance.of(host, host, shared.address().getPort()));
+        }
+        OkHttpClient http = install(new OkHttpClient.Builder()
+                .dns(host -> List.of(InetAddress.getByName("127.0.0.1"))));
+        assertEquals(2, responses(http).size());
+    }
+
+    @Test
+    void aRetryKeepsTheDeadlineOfTheCall() throws Exception {
+        serve(service, "a", (head, socket) -> {
+            if (head.startsWith("GET /warm")) {
+                reply(socket, 200, "", "");
+            } else if (received.size() == 2) {
+                socket.close();
+            }
+        });
+        OkHttpClient http = install(new OkHttpClient.Builder().readTimeout(Duration.ZERO));
+        get(http, url + "warm");
+        assertThrows(InterruptedIOException.class,
+                () -> get(http.newBuilder().callTimeout(Duration.ofSeconds(2)).build(), url));
+        assertEquals(3, received.size());
+    }
+
+    @Test
+    void anUnreadableRequestBodyExcludesNoInstance() throws Exception {
+        for (String id : List.of("a", "b")) {
+            serve(service, id, (head, socket) -> reply(socket, 200, "", id));
+        }
+        OkHttpClient http = http();
+        Request request = new Request.Builder().url(url).post(new RequestBody() {
+            @Override
+            public MediaType contentType() {
+                return null;
+            }
+
+            @Override
+            public void writeTo(BufferedSink sink) throws IOException {
+                throw new IOException("no such file");
+            }
+        }).build();
+        for (int i = 0; i < 12; i++) {
+            assertEquals("no such file", assertThrows(IOException.class, http.newCall(request)::execute)
+                    .getMessage());
+        }
+        assertEquals(Set.of("a", "b"), responses(http));
+    }
+
+    @Test
+    void brokenResponseBodiesExcludeAnInstance() throws Exception {
+        serve(service, "a", (head, socket) -> reply(socket, 200, "", "a"));
+        serve(service, "b", (head, socket) -> {
+            RawServer.write(socket, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nb");
+            socket.close();
+        });
+        OkHttpClient http = http();
+        for (int failures = 0; failures < 3;) {
+            try {
+                get(http, url);
+            } catch (IOException e) {
+                failures++;
+            }
+        }
+        assertEquals(Set.of("a"), responses(http));
+    }
+
+    @Test
+    void errorsNameTheirCause() throws Exception {
+        assertContains(assertThrows(UnknownHostException.class, () -> get(http(), url)).getMessage(),
+                service + " has no available instance");
+        RawServer closed = serve(service, "a", (head, socket) -> socket.close());
+        closed.close();
+        assertContains(assertThrows(ConnectException.class, () -> get(http(), url)).getMessage(),
+                "127.0.0.1 port " + closed.address().getPort());
+        assertInvalid("already has a Holdfast transport", () -> install(http().newBuilder()));
+    }
+
+    private OkHttpClient http() {
+        return install(new OkHttpClient.Builder());
+    }
+
+    private OkHttpClient install(OkHttpClient.Builder builder) {
+        return OkHttpTransport.of(client).install(builder).build();
+    }
+
+    private Set<String> responses(OkHttpClient http) throws IOException {
+        Set<String> bodies = new HashSet<>();
+        for (int i = 0; i < 8; i++) {
+            bodies.add(get(http, url));
+        }
+        return bodies;
+    }
+
+    private static String get(OkHttpClient http, String target) throws IOException {
+        try (Response response = http.newCall(new Request.Builder().url(target).build()).execute()) {
+            return response.body().string();
+        }
+    }
+
+    private RawServer serve(String serviceName, String id, Responder responder) throws Exception {
+        RawServer instance = listen(responder);
+        client.register(serviceName, Instance.of(id, "127.0.0.1", instance.address().getPort()));
+        return instance;
+    }
+
+    private RawServer listen(Responder responder) throws IOException {
+        var listener = new RawServer(socket -> {
+            while (true) {
+                String head = RawServer.readThrough(socket, "\r\n\r\n");
+                received.add(head);
+                responder.respond(head, socket);
+            }
+        });
+        servers.add(listener);
+        return listener;
+    }
+
+    private static void reply(Socket socket, int status, String headers, String body) throws IOException {
+        RawServer.write(socket, "HTTP/1.1 " + status + " Status\r\n" + headers + "Content-Length: "
+                + body.length() + "\r\n\r\n" + body);
+    }
+
+    private static final class Jar implements CookieJar {
+        private List<Cookie> saved = List.of();
+
+        @Override
+        public void saveFromResponse(HttpUrl origin, List<Cookie> cookies) {
+            saved = cookies;
+        }
+
+        @Override
+        public List<Cookie> loadForRequest(HttpUrl target) {
+            return saved.stream().filter(cookie -> cookie.matches(target)).toList();
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.DynamicTest.dynamicTest;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.TestFactory;
+
+/** Runs the routing cases that all SDKs share, on a simulated clock. */
+class RouterTest {
+    @TestFactory
+    Stream<DynamicTest> sharedCases() throws IOException {
+        String cases = Files.readString(Path.of("../../tests/sdk/routing_cases.json"));
+        return Json.parse(("{\"cases\": " + cases + "}").getBytes(StandardCharsets.UTF_8)).list("cases")
+                .stream().map(one -> dynamicTest(one.text("name"), () -> run(one)));
+    }
+
+    private static void run(Json routingCase) {
+        var now = new AtomicLong(-60_000); // System.nanoTime can be negative.
+        var router = new Router(routingCase.text("near"), now::get);
+        for (Json step : routingCase.list("steps")) {
+            String label =
+                    routingCase.text("name") + ": " + new String(step.encode(), StandardCharsets.UTF_8);
+            if (step.has("list")) {
+                router.setInstances(step.list("list").stream().map(RouterTest::instance).toList());
+            } else if (step.has("record")) {
+                var outcome = Router.Outcome.valueOf(step.text("record").toUpperCase(Locale.ROOT));
+                repeat(step.number("times"), () -> router.record(find(router, step.text("id")), outcome));
+            } else if (step.has("advance_ms")) {
+                now.addAndGet(step.number("advance_ms"));
+            } else if (step.has("picks")) {
+                List<Instance> tried = step.texts("tried").stream().map(id -> find(router, id)).toList();
+                Stream<String> picks =
+                        Stream.generate(() -> router.pick(tried).orElseThrow().id()).limit(300);
+                assertEquals(Set.copyOf(step.texts("picks")), picks.collect(Collectors.toSet()), label);
+            } else if (step.has("requests")) {
+                repeat(step.number("requests"), router::countRequest);
+            } else {
+                assertTrue(step.has("retries"), label);
+                Stream<Boolean> grants = Stream.generate(router::takeRetry).limit(1000);
+                assertEquals(step.number("retries"), grants.takeWhile(granted -> granted).count(), label);
+            }
+        }
+    }
+
+    private static Instance instance(Json json) {
+        return Instance.of(json.text("id"), "127.0.0.1", json.has("port") ? (int) json.number("port") : 80)
+                .withWeight(json.has("weight") ? (int) json.number("weight") : 1).withZone(json.text("zone"));
+    }
+
+    private static Instance find(Router router, String id) {
+        return router.instances().stream().filter(each -> each.id().equals(id)).findAny().orElseThrow();
+    }
+
+    private static void repeat(long times, Runnable action) {
+        for (long i = 0; i < times; i++) {
+            action.run();
+        }
+    }
+}
