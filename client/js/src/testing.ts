@@ -1,18 +1,18 @@
 // Lets a program's tests run against a real Holdfast server, and lose a lock on purpose.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
+import { statSync } from "node:fs";
+import type { Socket } from "node:net";
 import { join } from "node:path";
 
+import { Client } from "./client.js";
 import { invalid } from "./errors.js";
 import { Lock } from "./lock.js";
 import { variable } from "./options.js";
 import { keepAlive, now } from "./time.js";
-import type { CallOptions } from "./types.js";
+import type { CallOptions, ClientOptions } from "./types.js";
 import * as check from "./validate.js";
-import { pause } from "./waiting.js";
+import { settles } from "./waiting.js";
 
 export interface ServerOptions extends CallOptions {
   /** The program holdfastd, or its directory. The default is HOLDFAST_BIN, and then PATH. */
@@ -28,34 +28,64 @@ export interface Server extends AsyncDisposable {
   /** Pass this list to a client. */
   readonly endpoints: string[];
   log(): string;
-  /** Kills the server and deletes its data. This also happens when the process exits normally. */
+  /** Stops the server and deletes its data. This also happens when the process exits. */
   close(): Promise<void>;
 }
 
-/** Another process can take a free port before the server binds it. */
-const MAX_STARTS = 5;
+const STOP_TIMEOUT_MS = 10_000;
 
-const exitActions = new Set<() => void>();
-process.on("exit", () => { for (const action of exitActions) action(); });
-
-/** Starts holdfastd on free loopback ports, and resolves when the server is ready. */
+/** Starts `holdfastd --dev` on a free loopback port, and resolves when the server is ready. */
 export async function startServer(options: ServerOptions = {}): Promise<Server> {
   check.fields("the options", options,
     { binary: check.nonEmptyText, args: check.arrayOf(check.text), ...check.callChecks });
+  const { args = [], signal, timeoutMs = 60_000 } = options;
   const program = findProgram(options.binary ?? variable("BIN"));
-  const deadline = now() + (options.timeoutMs ?? 60_000);
-  for (let starts = 1; ; starts++) {
-    const { server, hasExited } = await launch(program, options.args ?? []);
-    const isReady = (): boolean => server.log().includes("event=ready");
-    while (!isReady() && !hasExited() && !options.signal?.aborted && now() < deadline) {
-      await keepAlive(pause(10));
-    }
-    if (isReady() && !options.signal?.aborted) return server;
+  const child = spawn(program, ["--dev", ...args], { stdio: ["ignore", "pipe", "pipe"] });
+  try {
+    await once(child, "spawn");
+  } catch {
+    throw invalid(`${program} was not found or is not executable: install holdfastd in PATH, `
+      + "or set HOLDFAST_BIN to the program or its directory");
+  }
+  for (const handle of [child, child.stdout as Socket, child.stderr as Socket]) handle.unref();
+  let output = "";
+  let log = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => log += text);
+  const closed = new Promise((resolve) => child.on("close", resolve));
+  child.stdout.setEncoding("utf8");
+  const printed = new Promise<void>((resolve) => child.stdout.on("data", (text: string) => {
+    if ((output += text).includes("\n")) resolve();
+  }));
+  const close = async (): Promise<void> => {
+    child.kill("SIGTERM"); // The server deletes its directory.
+    if (await keepAlive(settles(closed, { deadline: now() + STOP_TIMEOUT_MS }))) return;
+    child.kill("SIGKILL");
+    await keepAlive(settles(closed, { deadline: now() + STOP_TIMEOUT_MS }));
+  };
+
+  await keepAlive(settles(Promise.race([printed, closed]), { signal, deadline: now() + timeoutMs }));
+  const endpoint = /^(\S+:\d+)\n/.exec(output)?.[1];
+  if (endpoint !== undefined && !signal?.aborted) {
+    return { endpoints: [endpoint], log: () => log, close, [Symbol.asyncDispose]: close };
+  }
+  await close();
+  signal?.throwIfAborted();
+  const hint = log.includes('unknown option "--dev"')
+    ? ", because the test helper needs holdfastd 0.6.0 or later" : "";
+  throw new Error(`${program} did not become ready${hint}:\n${log.slice(-2000)}`);
+}
+
+/** Returns a client of a new server. Pass the context of a node:test test, whose end closes both. */
+export async function testClient(test: { after(hook: () => Promise<void>): void },
+  options: Omit<ClientOptions, "endpoints"> = {}): Promise<Client> {
+  const server = await startServer();
+  try {
+    const client = new Client({ tls: "off", ...options, endpoints: server.endpoints });
+    test.after(() => client.close().then(() => server.close()));
+    return client;
+  } catch (error) {
     await server.close();
-    options.signal?.throwIfAborted();
-    if (starts === MAX_STARTS || !/in use/i.test(server.log())) {
-      throw new Error(`${program} did not become ready:\n${server.log().slice(-2000)}`);
-    }
+    throw error;
   }
 }
 
@@ -71,62 +101,4 @@ export async function loseLock(lock: Lock, options: CallOptions = {}): Promise<v
 function findProgram(place: string | undefined): string {
   if (place === undefined) return "holdfastd";
   return statSync(place, { throwIfNoEntry: false })?.isDirectory() ? join(place, "holdfastd") : place;
-}
-
-async function freeAddresses(): Promise<[string, string]> {
-  const reserve = async (): Promise<ReturnType<typeof createServer>> => {
-    const listener = createServer().listen(0, "127.0.0.1");
-    await once(listener, "listening");
-    return listener;
-  };
-  const free = async (listener: ReturnType<typeof createServer>): Promise<string> => {
-    const { port } = listener.address() as AddressInfo;
-    await once(listener.close(), "close");
-    return `127.0.0.1:${String(port)}`;
-  };
-  const [first, second] = [await reserve(), await reserve()];
-  return [await free(first), await free(second)];
-}
-
-async function launch(program: string, args: readonly string[]):
-    Promise<{ server: Server; hasExited: () => boolean }> {
-  const [endpoint, peer] = await freeAddresses();
-  const directory = mkdtempSync(join(tmpdir(), "holdfast-"));
-  const logPath = join(directory, "log");
-  const output = openSync(logPath, "w");
-  const env = Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !name.startsWith("HOLDFAST_")));
-  const child = spawn(program,
-    ["--data-dir", join(directory, "data"), "--listen", endpoint, "--peer-listen", peer, ...args],
-    { env, stdio: ["ignore", output, output] });
-  closeSync(output);
-  child.unref();
-  const exited = new Promise((resolve) => child.on("exit", resolve));
-
-  const destroy = (): void => {
-    exitActions.delete(destroy);
-    child.kill("SIGKILL");
-    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
-  };
-  try {
-    await once(child, "spawn");
-  } catch {
-    rmSync(directory, { recursive: true, force: true });
-    throw invalid(`${program} was not found or is not executable: install holdfastd in PATH, `
-      + "or set HOLDFAST_BIN to the program or its directory");
-  }
-  exitActions.add(destroy);
-
-  let finalLog: string | undefined;
-  const log = (): string => finalLog ?? readFileSync(logPath, "utf8");
-  const close = async (): Promise<void> => {
-    child.kill("SIGKILL");
-    await keepAlive(exited);
-    finalLog = log();
-    destroy();
-  };
-  return {
-    server: { endpoints: [endpoint], log, close, [Symbol.asyncDispose]: close },
-    hasExited: () => child.exitCode !== null || child.signalCode !== null,
-  };
 }

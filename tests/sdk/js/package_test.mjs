@@ -7,8 +7,10 @@ import { APP, describeWithMember, run, temporaryDirectory } from "./fixtures.mjs
 
 const PACKAGE = join(APP, "../package");
 const TOOLS = join(APP, "../tools/node_modules");
-const README_OUTPUT =
-  [/^\d+n true 4\n8081\n$/, /^reporting\nran\n$/, /^deployed\n$/, /^jobs\/1 queued\n$/, /^false true\n$/];
+const README_OUTPUT = [
+  /^\d+n true 4\n8081\n$/, /^reporting\nran\n$/, /^deployed\n$/, /^jobs\/1 queued\n$/, /^paid\n$/,
+  /\bpass 1\n/,
+];
 
 const COMMONJS_PROGRAM = `
   const { Client, RejectedError } = require("holdfast");
