@@ -7,11 +7,11 @@ namespace holdfast::registry {
 namespace {
 
 // The row, its index entries, and the change and event that its removal needs.
-constexpr std::size_t kInstanceBytes = 1300;
+constexpr std::size_t kInstanceBytes = 1400;
 constexpr std::size_t kTagBytes = 48;
 constexpr std::size_t kMetadataPairBytes = 112;
 constexpr std::size_t kNamedPortBytes = 80;
-constexpr std::size_t kMarkBytes = 250;
+constexpr std::size_t kMarkBytes = 500;
 
 }  // namespace
 
@@ -37,7 +37,7 @@ std::size_t memory_bytes(std::string_view service, const Instance& instance) {
 }
 
 std::size_t mark_memory_bytes(const InstanceKey& instance) {
-  return kMarkBytes + 2 * (instance.first.size() + instance.second.size());
+  return kMarkBytes + 4 * (instance.first.size() + instance.second.size());
 }
 
 }  // namespace holdfast::registry

@@ -17,6 +17,10 @@ bool is_over(const MaintenanceFlag& flag, ClusterTime now) {
   return flag.absent_since && is_over(*flag.absent_since, now);
 }
 
+bool may_be_last_known(const Departure& departure) {
+  return departure.cause == Cause::kLost && !departure.is_dropped;
+}
+
 }  // namespace
 
 Result<void> OperatorMarks::set_maintenance(const InstanceKey& instance, bool is_registered, ClusterTime now,
@@ -55,26 +59,56 @@ bool OperatorMarks::appear(const InstanceKey& instance, ClusterTime now) {
   return true;
 }
 
-void OperatorMarks::disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now,
-                              bool is_lost, bool has_passed) {
+void OperatorMarks::disappear(const InstanceKey& instance, Departure departure) {
   if (const auto flag = flags_.find(instance); flag != flags_.end())
-    put_flag(instance, {now, flag->second.reason});
-  Departure departure{now, deregistered, is_lost ? Cause::kLost : Cause::kDeregistered, has_passed};
-  const auto before = departures_.find(instance);
-  if (before != departures_.end()) {
-    if (!deregistered) departure.deregistered = before->second.deregistered;
-    by_time_.erase({before->second.time, instance});
-  }
-  departure_changes_.touch(instance, before == departures_.end() ? nullptr : &before->second);
-  load(instance, departure);
-  forget_old_departures(now);
+    put_flag(instance, {departure.time, flag->second.reason});
+  if (const auto before = departures_.find(instance); before != departures_.end() && !departure.deregistered)
+    departure.deregistered = before->second.deregistered;
+  put_departure(instance, departure);
+  forget_old_departures(departure.time);
 }
 
 void OperatorMarks::deregister_lost(const InstanceKey& instance, Revision revision) {
-  Departure& departure = departures_.at(instance);
-  departure_changes_.touch(instance, &departure);
+  Departure departure = departures_.at(instance);
   departure.deregistered = revision;
   departure.cause = Cause::kLostThenDeregistered;
+  put_departure(instance, departure);
+}
+
+bool OperatorMarks::has_used(std::uint64_t address, const std::string& service) const {
+  const auto found = by_address_.lower_bound({address, {service, ""}});
+  return found != by_address_.end() && found->first == address && found->second.first == service;
+}
+
+std::vector<InstanceKey> OperatorMarks::take_address(std::uint64_t address) {
+  std::vector<InstanceKey> dropped;
+  for (auto next = by_address_.lower_bound({address, {}});
+       next != by_address_.end() && next->first == address;) {
+    const InstanceKey instance = (next++)->second;
+    Departure departure = departures_.at(instance);
+    departure.address = 0;
+    if (may_be_last_known(departure)) {
+      departure.is_dropped = true;
+      dropped.push_back(instance);
+    }
+    put_departure(instance, departure);
+  }
+  return dropped;
+}
+
+std::vector<InstanceKey> OperatorMarks::drop_lost(ClusterTime time, std::size_t most) {
+  std::vector<InstanceKey> dropped;
+  while (dropped.size() < most && !losses_.empty() && losses_.begin()->first <= time) {
+    const InstanceKey& instance = dropped.emplace_back(losses_.begin()->second);
+    Departure departure = departures_.at(instance);
+    departure.is_dropped = true;
+    put_departure(instance, departure);
+  }
+  return dropped;
+}
+
+std::optional<ClusterTime> OperatorMarks::oldest_loss() const {
+  return losses_.empty() ? std::nullopt : std::optional(losses_.begin()->first);
 }
 
 bool OperatorMarks::is_lost(const InstanceKey& instance) const {
@@ -108,7 +142,7 @@ std::vector<std::string> OperatorMarks::lost_together(const std::string& service
   std::vector<std::string> ids;
   for (auto next = first; next != end; ++next) {
     const auto& [key, departure] = *next;
-    if (departure.cause == Cause::kLost && departure.time > before && !flags_.contains(key))
+    if (may_be_last_known(departure) && departure.time > before && !flags_.contains(key))
       ids.push_back(key.second);
   }
   return ids;
@@ -121,6 +155,8 @@ void OperatorMarks::load(InstanceKey instance, MaintenanceFlag flag) {
 
 void OperatorMarks::load(InstanceKey instance, Departure departure) {
   by_time_.emplace(departure.time, instance);
+  if (may_be_last_known(departure)) losses_.emplace(departure.time, instance);
+  if (departure.address != 0) by_address_.emplace(departure.address, instance);
   const auto [row, is_new] = departures_.insert_or_assign(std::move(instance), departure);
   if (is_new) memory_bytes_ += mark_memory_bytes(row->first);
 }
@@ -137,13 +173,26 @@ OperatorMarks::Flags::iterator OperatorMarks::erase_flag(Flags::iterator flag) {
   return flags_.erase(flag);
 }
 
+void OperatorMarks::put_departure(const InstanceKey& instance, const Departure& departure) {
+  const auto before = departures_.find(instance);
+  if (before != departures_.end()) unindex(instance, before->second);
+  departure_changes_.touch(instance, before == departures_.end() ? nullptr : &before->second);
+  load(instance, departure);
+}
+
+void OperatorMarks::unindex(const InstanceKey& instance, const Departure& departure) {
+  by_time_.erase({departure.time, instance});
+  losses_.erase({departure.time, instance});
+  by_address_.erase({departure.address, instance});
+}
+
 void OperatorMarks::forget_old_departures(ClusterTime now) {
   while (departures_.size() > kMostDepartures || is_over(by_time_.begin()->first, now)) {
     const auto oldest = departures_.find(by_time_.begin()->second);
     departure_changes_.touch_erased(oldest->first, oldest->second);
     memory_bytes_ -= mark_memory_bytes(oldest->first);
+    unindex(oldest->first, oldest->second);
     departures_.erase(oldest);
-    by_time_.erase(by_time_.begin());
   }
 }
 

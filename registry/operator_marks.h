@@ -39,6 +39,11 @@ struct Departure {
   Revision deregistered;  ///< the last time that an operator removed it; 0: none did
   Cause cause = Cause::kDeregistered;
   bool has_passed = true;  ///< Instance::has_passed, the last time
+
+  // From level::kAddressReuse on.
+  std::uint64_t address = 0;  ///< address_hash(); zero once another service has taken the address
+  bool is_dropped = false;    ///< lost, but not a last known instance
+
   friend bool operator==(const Departure&, const Departure&) = default;
 };
 
@@ -62,11 +67,18 @@ class OperatorMarks {
   bool clear_maintenance(const InstanceKey& instance, ClusterTime now);
   /// The instance registers. Returns: whether an operator has it in maintenance.
   bool appear(const InstanceKey& instance, ClusterTime now);
-  /// It is gone. `deregistered`: the revision, if an operator removed it.
-  void disappear(const InstanceKey& instance, Revision deregistered, ClusterTime now, bool is_lost = false,
-                 bool has_passed = true);
+  /// The instance has left the registry. Keeps an earlier `deregistered` if the departure has none.
+  void disappear(const InstanceKey& instance, Departure departure);
   /// An operator deregisters an instance after its lease has ended. Requires: is_lost().
   void deregister_lost(const InstanceKey& instance, Revision revision);
+  /// Whether an instance of the service has left this address since another service last took it.
+  bool has_used(std::uint64_t address, const std::string& service) const;
+  /// A new service takes the address. Returns: the lost instances that this drops.
+  std::vector<InstanceKey> take_address(std::uint64_t address);
+  /// Drops at most `most` instances that were lost at or before `time`, and returns them.
+  std::vector<InstanceKey> drop_lost(ClusterTime time, std::size_t most);
+  /// When the oldest lost instance that is not dropped was lost.
+  std::optional<ClusterTime> oldest_loss() const;
 
   /// Whether the instance last left the registry with its lease, and has not been deregistered since.
   bool is_lost(const InstanceKey& instance) const;
@@ -75,8 +87,8 @@ class OperatorMarks {
   bool had_passed(const InstanceKey& instance, ClusterTime now) const;
   bool is_deregistered_after(const InstanceKey& instance, Revision registered, ClusterTime now) const;
   /// The ids of the service's instances that went with their leases: after the last one that was
-  /// deregistered, and at most kLostTogether before the last of all. Omits those that an operator has put in
-  /// maintenance or has deregistered since.
+  /// deregistered, and at most kLostTogether before the last of all. Omits those that were dropped, and those
+  /// that an operator has put in maintenance or has deregistered since.
   std::vector<std::string> lost_together(const std::string& service) const;
 
   const Flags& flags() const { return flags_; }
@@ -93,11 +105,15 @@ class OperatorMarks {
  private:
   void put_flag(const InstanceKey& instance, MaintenanceFlag flag);
   Flags::iterator erase_flag(Flags::iterator flag);
+  void put_departure(const InstanceKey& instance, const Departure& departure);
+  void unindex(const InstanceKey& instance, const Departure& departure);
   void forget_old_departures(ClusterTime now);
 
   Flags flags_;
   Departures departures_;
-  std::set<std::pair<ClusterTime, InstanceKey>> by_time_;  // the departures
+  std::set<std::pair<ClusterTime, InstanceKey>> by_time_;       // the departures
+  std::set<std::pair<ClusterTime, InstanceKey>> losses_;        // those that are lost and not dropped
+  std::set<std::pair<std::uint64_t, InstanceKey>> by_address_;  // those with an address
   ChangedRows<InstanceKey, MaintenanceFlag> flag_changes_;
   ChangedRows<InstanceKey, Departure> departure_changes_;
   std::size_t memory_bytes_ = 0;

@@ -91,6 +91,7 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
     return replace(present, std::move(renewed), at, changes);
   }
 
+  if (at.tracks_addresses) take_address(key.first, instance, at, changes);
   last_listed_ = at.revision;
   keep_former(key, is_new ? nullptr : &present->second, at);
   changes_.touch(key, is_new ? nullptr : &present->second);
@@ -100,6 +101,28 @@ void RegistryTable::put(std::string_view service, Instance instance, const Momen
   index(*row);
   changes.push_back(row->second.removed ? removal_of(key, at.revision)
                                         : update_of(key, row->second, kept_out));
+}
+
+void RegistryTable::take_address(const std::string& service, const Instance& instance, const Moment& at,
+                                 std::vector<Change>& changes) {
+  const std::uint64_t address = address_hash(instance);
+  const bool has_shared = addresses_.contains(address, service) || marks_.has_used(address, service);
+  if (has_shared && !HOLDFAST_SEEDED_BUG(shared_address_drops_last_known)) return;
+  if (!HOLDFAST_SEEDED_BUG(taken_address_stays_last_known))
+    report_dropped(marks_.take_address(address), at, changes);
+}
+
+void RegistryTable::drop_lost(ClusterTime time, std::size_t most, const Moment& at,
+                              std::vector<Change>& changes) {
+  report_dropped(marks_.drop_lost(time, most), at, changes);
+}
+
+/// Only a service without listed instances has last known instances.
+void RegistryTable::report_dropped(const std::vector<InstanceKey>& dropped, const Moment& at,
+                                   std::vector<Change>& changes) const {
+  for (const InstanceKey& key : dropped) {
+    if (!services().contains(key.first)) changes.push_back(removal_of(key, at.revision));
+  }
 }
 
 /// Having passed belongs to a process. Without a lease, the address and port identify the process.
@@ -208,13 +231,15 @@ void RegistryTable::expire_checks(std::size_t most, const Moment& at, std::vecto
 }
 
 std::size_t RegistryTable::end_lease(LeaseId lease, std::size_t most, const Moment& at,
-                                     std::vector<Change>& changes) {
+                                     std::vector<Change>& changes, milliseconds ttl) {
   std::size_t count = 0;
   for (auto keys = by_lease_.find(lease); count < most && keys != by_lease_.end();
        keys = by_lease_.find(lease)) {
     const auto instance = instances_.find(*keys->second.begin());
     INVARIANT(instance != instances_.end(), "a lease lists an instance that does not exist");
-    leave(instance, lease, Ending::kWithLease, at, changes);
+    const bool is_taken = at.tracks_addresses &&
+                          addresses_.is_taken(instance->first.first, instance->second, at.wall_time - ttl);
+    leave(instance, lease, is_taken ? Ending::kAddressTaken : Ending::kWithLease, at, changes);
     ++count;
   }
   return count;
@@ -304,8 +329,15 @@ void RegistryTable::erase(Table::iterator instance, Ending ending, const Moment&
   changes_.touch_erased(instance->first, instance->second);
   unindex(*instance);
   if (at.is_lasting) {
-    marks_.disappear(instance->first, ending == Ending::kByOperator ? at.revision : Revision(), at.time,
-                     at.has_health && ending == Ending::kWithLease, instance->second.has_passed);
+    const bool is_taken = ending == Ending::kAddressTaken;
+    const bool is_lost = at.has_health && (ending == Ending::kWithLease || is_taken);
+    marks_.disappear(instance->first,
+                     {.time = at.time,
+                      .deregistered = ending == Ending::kByOperator ? at.revision : Revision(),
+                      .cause = is_lost ? Departure::Cause::kLost : Departure::Cause::kDeregistered,
+                      .has_passed = instance->second.has_passed,
+                      .address = at.tracks_addresses && !is_taken ? address_hash(instance->second) : 0,
+                      .is_dropped = is_taken});
   }
   changes.push_back(removal_of(instance->first, at.revision));
   instances_.erase(instance);
@@ -349,6 +381,7 @@ void RegistryTable::index(const Table::value_type& row) {
   const auto& [key, instance] = row;
   invalidate_snapshot(key);
   index_.add(key.first, instance);
+  addresses_.add(key.first, instance);
   meter_.add(key.first, registry::memory_bytes(key.first, instance));
   for (const LeaseId lease : leases_of(instance)) by_lease_[lease].insert(key);
 }
@@ -357,6 +390,7 @@ void RegistryTable::unindex(const Table::value_type& row) {
   const auto& [key, instance] = row;
   invalidate_snapshot(key);
   index_.remove(key.first, instance);
+  addresses_.remove(key.first, instance);
   meter_.remove(key.first, registry::memory_bytes(key.first, instance));
   for (const LeaseId lease : leases_of(instance)) detach(key, lease);
 }

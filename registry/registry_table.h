@@ -14,6 +14,7 @@
 #include "base/memory_meter.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "registry/address_index.h"
 #include "registry/instance.h"
 #include "registry/operator_marks.h"
 #include "registry/service_index.h"
@@ -21,8 +22,8 @@
 /// Which instances of which services there are. An instance lives as long as its lease, if it has one.
 namespace holdfast::registry {
 
-/// One change as a watcher sees it; a removal carries only the id and the revision. An operator's command for
-/// a lost instance is reported as another removal, because it can change RegistryTable::lost().
+/// One change as a watcher sees it; a removal carries only the id and the revision. Any later change of a
+/// lost instance is reported as another removal, because it can change RegistryTable::lost().
 struct Change {
   bool removed = false;
   std::string service;
@@ -57,6 +58,7 @@ struct Moment {
   bool has_shared_catalog = false;  ///< from level::kSharedCatalog on
   UserId author = {};               ///< zero if authentication is off
   bool keeps_former = false;        ///< see RegistryTable::take_former()
+  bool tracks_addresses = false;    ///< from level::kAddressReuse on
 };
 
 /// An instance before a change.
@@ -95,8 +97,12 @@ class RegistryTable {
   Result<void> set_maintenance(std::string_view service, std::string_view id, bool maintenance,
                                const Moment& at, std::vector<Change>& changes,
                                const std::string& reason = {});
-  /// Removes at most `most` instances of the lease. Returns: how many it removed.
-  std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& at, std::vector<Change>& changes);
+  /// Removes at most `most` instances of the lease, whose process may have been dead for `ttl`.
+  /// Returns: how many it removed.
+  std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& at, std::vector<Change>& changes,
+                        milliseconds ttl = {});
+  /// At most `most` instances that were lost at or before `time` stop being last known instances.
+  void drop_lost(ClusterTime time, std::size_t most, const Moment& at, std::vector<Change>& changes);
 
   /// A removed instance is listed again unless `health` is critical. The same health and note make no change.
   /// Errors: as remove().
@@ -157,7 +163,13 @@ class RegistryTable {
   bool is_lost(const InstanceKey& key, const Moment& at) const;
   bool inherits_passing(const InstanceKey& key, const Instance& next, bool is_returning,
                         ClusterTime now) const;
-  enum class Ending { kByOwner, kByOperator, kWithLease };
+  /// Drops the last known instances at the instance's address, unless its service has shared that address.
+  void take_address(const std::string& service, const Instance& instance, const Moment& at,
+                    std::vector<Change>& changes);
+  void report_dropped(const std::vector<InstanceKey>& dropped, const Moment& at,
+                      std::vector<Change>& changes) const;
+  /// kAddressTaken: with its lease, and another service already has its address.
+  enum class Ending { kByOwner, kByOperator, kWithLease, kAddressTaken };
   /// Removes the share of `lease` if other workers remain, and otherwise the instance.
   void leave(Table::iterator row, LeaseId lease, Ending ending, const Moment& at,
              std::vector<Change>& changes);
@@ -173,6 +185,7 @@ class RegistryTable {
 
   Table instances_;
   ServiceIndex index_;
+  AddressIndex addresses_;
   mutable std::map<std::string, Snapshot, std::less<>> snapshots_;
   mutable std::map<InstanceKey, std::shared_ptr<const Instance>> copies_;  // made for snapshots
   std::map<LeaseId, std::set<InstanceKey>> by_lease_;

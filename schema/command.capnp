@@ -72,6 +72,7 @@ struct Command {
     revokeEndedToken @60 :RevokeToken;
     setRule @61 :SetRule;
     removeRule @62 :RemoveRule;
+    expireChecksAndLosses :group { outageEndMs @63 :UInt64; lastKnownAgeMs @64 :UInt64; }
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands

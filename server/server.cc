@@ -203,6 +203,7 @@ Result<void> Server::make_node(const Restart& restart) {
     node_options.initial_users = *std::move(users);
   }
   node_options.history = options_.history;
+  node_options.last_known_age = options_.last_known_age;
   node_options.checkpoint_interval = options_.checkpoint_interval;
   apply_memory_budget(memory_, node_options);
   node_options.wall_clock = unix_time;

@@ -51,6 +51,8 @@ constexpr std::uint16_t kRules = kLeaseOrder;
 /// Bulk revocation of leases, and forgetting and retention of runs.
 constexpr std::uint16_t kCleanup = kLeaseOrder;
 constexpr std::uint16_t kRevocations = kLeaseOrder;  ///< explicit revocations of tokens are recorded
+/// Last known instances are dropped when another service takes their address, or at a maximum age.
+constexpr std::uint16_t kAddressReuse = kLeaseOrder;
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -259,7 +259,8 @@ void add_cells(Row& row, const registry::MaintenanceFlag& flag) {
 
 void add_cells(Row& row, const registry::Departure& departure) {
   add(row, cell(departure.time), cell(departure.deregistered.value()),
-      cell(static_cast<std::uint64_t>(departure.cause)), cell(std::uint64_t{!departure.has_passed}));
+      cell(static_cast<std::uint64_t>(departure.cause)), cell(std::uint64_t{!departure.has_passed}),
+      cell(departure.address), cell(std::uint64_t{departure.is_dropped}));
 }
 
 void add_cells(Row& row, const auth::User& user) {
@@ -469,8 +470,12 @@ registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time
 
 registry::Departure read_departure(RowReader& row) {
   const ClusterTime time = row.time();
-  return {time, Revision(row.number()), static_cast<registry::Departure::Cause>(row.number()),
-          row.number() == 0};
+  return {time,
+          Revision(row.number()),
+          static_cast<registry::Departure::Cause>(row.number()),
+          row.number() == 0,
+          row.number(),
+          row.number() != 0};
 }
 
 auth::User read_user(RowReader& row) {

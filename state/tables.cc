@@ -15,11 +15,18 @@ namespace {
 /// As people see it everywhere else.
 std::string text_of(LeaseId lease) { return hex(lease.value(), 16); }
 
+std::size_t end_instances(Tables& tables, LeaseId lease, std::size_t most) {
+  if (tables.registry.attached_to(lease) == nullptr) return 0;
+  const lease::Lease* const row = tables.leases.find(lease);
+  return tables.registry.end_lease(lease, most, tables.registry_moment(), tables.registry_changes,
+                                   row != nullptr ? row->ttl : milliseconds(0));
+}
+
 /// Removes at most `most` things, and takes them off that number.
 void detach(Tables& tables, LeaseId lease, std::size_t& most) {
   most -= tables.sessions.end_lease(lease, most);
   most -= tables.config.end_lease(lease, most, tables.config_moment(), tables.config_changes);
-  most -= tables.registry.end_lease(lease, most, tables.registry_moment(), tables.registry_changes);
+  most -= end_instances(tables, lease, most);
   most -= tables.locks.end_lease(lease, most, tables.moment(), tables.lock_changes);
 }
 
@@ -35,7 +42,7 @@ void detach_whole(Tables& tables, LeaseId lease, RemovalRoom& room, std::size_t&
   room = left;
   most -= tables.sessions.end_lease(lease, most);
   tables.config.end_lease(lease, fitting, tables.config_moment(), tables.config_changes);
-  most -= tables.registry.end_lease(lease, most, tables.registry_moment(), tables.registry_changes);
+  most -= end_instances(tables, lease, most);
   most -= tables.locks.end_lease(lease, most, tables.moment(), tables.lock_changes);
 }
 

@@ -13,14 +13,6 @@ namespace holdfast::node {
 
 namespace {
 
-std::optional<ClusterTime> next_check_deadline(const state::Machine& machine) {
-  const auto of_registry =
-      machine.registry().next_deadline(machine.feature_level() >= state::level::kRouting);
-  const catalog::CatalogTable::Deadline* const of_catalog = machine.catalog().next_deadline();
-  if (of_catalog == nullptr) return of_registry;
-  return std::min(std::get<ClusterTime>(*of_catalog), of_registry.value_or(ClusterTime::max()));
-}
-
 constexpr std::size_t kWaitersPerCommand = 256;
 // The wall clock can be set, so a deadline on it is checked at least this often.
 constexpr milliseconds kWallClockCheck{10'000};
@@ -34,7 +26,7 @@ constexpr milliseconds kMaxReportedOverload{5'000};
 LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock,
                            Members members, Propose propose, const HistoryLimits& history,
                            std::function<WallTime()> wall_clock, std::function<Instant(Instant)> busy_until,
-                           std::optional<InitialUsers> users)
+                           std::optional<InitialUsers> users, milliseconds last_known_age)
     : machine_(machine),
       leases_(leases),
       clock_(clock),
@@ -43,7 +35,8 @@ LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, co
       history_(history),
       wall_clock_(std::move(wall_clock)),
       busy_until_(std::move(busy_until)),
-      users_(std::move(users)) {}
+      users_(std::move(users)),
+      last_known_age_(last_known_age) {}
 
 void LeaderDuties::start_leading() {
   is_serving_leader_ = true;
@@ -117,7 +110,7 @@ Instant LeaderDuties::due() const {
   if (auto deadline = machine_.locks().next_deadline(); deadline && !time_out_under_way_) {
     due = std::min(due, std::max(std::min(clock_.instant_of(*deadline), wall_deadline_), not_before_));
   }
-  if (const auto deadline = next_check_deadline(machine_); deadline && !expiring_checks_) {
+  if (const auto deadline = next_check_deadline(); deadline && !expiring_checks_) {
     due = std::min(due, std::max(clock_.instant_of(*deadline), expire_checks_from_));
   }
   if (const auto compaction = next_compaction()) {
@@ -156,15 +149,32 @@ void LeaderDuties::time_out_waiters(Instant now) {
   propose(state::TimeOutWaiters{std::move(overdue)}, [this] { time_out_under_way_ = false; });
 }
 
+std::optional<ClusterTime> LeaderDuties::next_loss_deadline() const {
+  if (last_known_age_ == milliseconds(0) || machine_.feature_level() < state::level::kAddressReuse)
+    return std::nullopt;
+  const auto lost = machine_.registry().marks().oldest_loss();
+  return lost ? std::optional(*lost + last_known_age_) : std::nullopt;
+}
+
+std::optional<ClusterTime> LeaderDuties::next_check_deadline() const {
+  auto first = machine_.registry().next_deadline(machine_.feature_level() >= state::level::kRouting);
+  const auto include = [&first](ClusterTime time) { first = std::min(time, first.value_or(time)); };
+  if (const auto* const of_catalog = machine_.catalog().next_deadline())
+    include(std::get<ClusterTime>(*of_catalog));
+  if (const auto of_losses = next_loss_deadline()) include(*of_losses);
+  return first;
+}
+
 void LeaderDuties::expire_checks(Instant now) {
   if (std::exchange(had_outage_, false)) outage_end_ = clock_.at(now);
-  const auto deadline = next_check_deadline(machine_);
+  const auto deadline = next_check_deadline();
   if (!deadline || expiring_checks_ || now < expire_checks_from_ || *deadline > clock_.at(now)) return;
   expiring_checks_ = true;
   expire_checks_from_ = now + kBetweenCheckExpiries;
   const bool grants_grace = machine_.feature_level() >= state::level::kSharedCatalog &&
                             machine_.catalog().next_deadline() != nullptr;
-  propose(state::ExpireChecks{grants_grace ? outage_end_ : ClusterTime(0)},
+  propose(state::ExpireChecks{grants_grace ? outage_end_ : ClusterTime(0),
+                              next_loss_deadline() ? last_known_age_ : milliseconds(0)},
           [this] { expiring_checks_ = HOLDFAST_SEEDED_BUG(leader_expires_checks_once); });
 }
 

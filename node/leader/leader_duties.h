@@ -67,7 +67,8 @@ class LeaderDuties {
 
   LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock, Members members,
                Propose propose, const HistoryLimits& history = {}, std::function<WallTime()> wall_clock = {},
-               std::function<Instant(Instant)> busy_until = {}, std::optional<InitialUsers> users = {});
+               std::function<Instant(Instant)> busy_until = {}, std::optional<InitialUsers> users = {},
+               milliseconds last_known_age = {});
 
   /// Requires: `leases` and `clock` run.
   void start_leading();
@@ -110,6 +111,9 @@ class LeaderDuties {
  private:
   void end_leases(Instant now);
   void time_out_waiters(Instant now);
+  /// When the oldest last known instance reaches its maximum age.
+  std::optional<ClusterTime> next_loss_deadline() const;
+  std::optional<ClusterTime> next_check_deadline() const;
   void expire_checks(Instant now);
   void announce_members();
   void raise_feature_level();
@@ -130,6 +134,7 @@ class LeaderDuties {
   const std::function<WallTime()> wall_clock_;        // may be none
   const std::function<Instant(Instant)> busy_until_;  // Options::busy_until
   const std::optional<InitialUsers> users_;           // Options::initial_users
+  const milliseconds last_known_age_;                 // Options::last_known_age
 
   bool is_serving_leader_ = false;
   std::uint64_t leadership_ = 0;        // counts: what an earlier office proposed settles nothing here

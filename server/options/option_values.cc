@@ -100,6 +100,15 @@ Applied apply_history_age(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_last_known_age(const std::string& text, Options& options) {
+  const auto age = parse_duration(text == "0" ? "0s" : text);
+  if (!age) return fail(age.error());
+  if (*age > std::chrono::days(7))
+    return fail(Errc::kInvalidArgument, text + " is too long; the maximum is 7d, and 0 disables the limit");
+  options.last_known_age = *age;
+  return {};
+}
+
 Applied apply_history_size(const std::string& text, Options& options) {
   const auto size = parse_size(text);
   if (!size) return fail(size.error());
@@ -379,6 +388,10 @@ std::vector<OptionValue> options_of_clients() {
       {"watch-progress-interval", "DURATION",
        "How often an idle etcd API watch receives a progress notification, if it requested them [10m]",
        apply_watch_progress},
+      {"last-known-age", "DURATION",
+       "How long clients keep using the last known instances of a service after all its leases have expired. "
+       "Use the same value on every member. 0 disables the limit [0]",
+       apply_last_known_age},
       {"handshake-timeout", "DURATION",
        "Close a new client connection that sends no request within this time [10s]",
        [](const std::string& text, Options& options) {

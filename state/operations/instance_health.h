@@ -73,24 +73,41 @@ struct ExpireChecks {
   /// The last election, or the last time that a member disconnected or connected. Consul's clients do not
   /// repeat a report that fails then, so the catalog's TTL checks get a grace period. Zero: none.
   ClusterTime outage_end{0};
+  milliseconds last_known_age{0};  ///< also drops the last known instances of this age; zero: none
 };
 
 template <>
 struct OperationTraits<ExpireChecks> {
   static std::uint16_t level_of(const ExpireChecks& expire) {
+    if (expire.last_known_age != milliseconds(0)) return level::kAddressReuse;
     return expire.outage_end == ClusterTime(0) ? level::kHealth : level::kSharedCatalog;
   }
   static Result<void> validate(const ExpireChecks&) { return {}; }
   static void encode(const ExpireChecks& expire, auto to) {
+    if (expire.last_known_age != milliseconds(0)) {
+      auto out = to.initExpireChecksAndLosses();
+      out.setOutageEndMs(count_of(expire.outage_end));
+      return out.setLastKnownAgeMs(count_of(expire.last_known_age));
+    }
     expire.outage_end == ClusterTime(0) ? to.setExpireChecks()
                                         : to.setExpireChecksAfterOutage(count_of(expire.outage_end));
   }
-  static bool is_in(auto from) { return from.isExpireChecks() || from.isExpireChecksAfterOutage(); }
+  static bool is_in(auto from) {
+    return from.isExpireChecks() || from.isExpireChecksAfterOutage() || from.isExpireChecksAndLosses();
+  }
   static Result<ExpireChecks> decode(auto from, const Blob&) {
+    if (from.isExpireChecksAndLosses()) {
+      const auto in = from.getExpireChecksAndLosses();
+      return ExpireChecks{time_of(in.getOutageEndMs()), time_of(in.getLastKnownAgeMs())};
+    }
     return ExpireChecks{time_of(from.isExpireChecks() ? 0 : from.getExpireChecksAfterOutage())};
   }
   static Reply apply(const ExpireChecks& expire, Tables& tables) {
     tables.registry.expire_checks(limits::kExpiryBatch, tables.registry_moment(), tables.registry_changes);
+    if (expire.last_known_age > milliseconds(0)) {
+      tables.registry.drop_lost(tables.time - expire.last_known_age, limits::kExpiryBatch,
+                                tables.registry_moment(), tables.registry_changes);
+    }
     tables.catalog_editor().expire(limits::kExpiryBatch, expire.outage_end);
     return Done{tables.left_at()};
   }

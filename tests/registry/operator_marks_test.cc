@@ -139,14 +139,14 @@ TEST_CASE("what is remembered of instances is bounded") {
   const auto key = [](std::size_t number) { return InstanceKey("web", std::to_string(number)); };
   for (std::size_t i = 0; i < OperatorMarks::kMaxMaintenanceFlags; ++i) {
     REQUIRE(marks.set_maintenance(key(i), i != 0, ClusterTime(0)));
-    marks.disappear(key(i), {}, ClusterTime(static_cast<std::int64_t>(i)));
+    marks.disappear(key(i), {ClusterTime(static_cast<std::int64_t>(i)), {}});
   }
   const std::size_t next = OperatorMarks::kMaxMaintenanceFlags;
   CHECK(marks.set_maintenance(key(next), true, ClusterTime(9)).error().code == Errc::kLimitExceeded);
   CHECK(marks.set_maintenance(key(1), true, ClusterTime(9)));
   CHECK(marks.set_maintenance(key(next), true, kWeek));  // the first has ended
 
-  marks.disappear(key(next), {}, ClusterTime(static_cast<std::int64_t>(next)));
+  marks.disappear(key(next), {ClusterTime(static_cast<std::int64_t>(next)), {}});
   CHECK(marks.departures().size() == OperatorMarks::kMostDepartures);
   CHECK_FALSE(marks.was_there(key(0), ClusterTime(0)));
   CHECK(marks.was_there(key(1), ClusterTime(1)));

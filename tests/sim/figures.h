@@ -62,6 +62,7 @@ enum class Figure : std::size_t {
   kFailedClosed,    ///< a strict instance, or one that had never passed, received none
   kIdentical,       ///< a registration changed nothing
   kReturned,        ///< a process that had passed registered again as critical after it lost its lease
+  kLastKnownTaken,  ///< another service registered the address of a last known instance
   kUpgraded,        ///< a cluster that ran at level::kHealth was upgraded
   kLeaseRevoked,    ///< a bulk revocation ended an empty lease
   kLeaseStopped,    ///< a forced revocation stopped the renewals of a lease that was in use
@@ -109,7 +110,7 @@ enum class Figure : std::size_t {
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
 constexpr auto kFirstRuleFigure = static_cast<std::size_t>(Figure::kRuleViolated);
-constexpr std::size_t kFigures = 90;
+constexpr std::size_t kFigures = 91;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -168,6 +169,7 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "failed_closed",
                                                  "identical",
                                                  "returned",
+                                                 "last_known_taken",
                                                  "upgraded",
                                                  "leases_revoked",
                                                  "leases_stopped",

@@ -43,6 +43,7 @@ auto visible_fields(const Instance& instance) {
 }  // namespace
 
 void HealthChecker::begin_with(const state::Machine& machine) {
+  last_known_.begin_with(machine);
   instances_ = machine.registry().all();
   std::erase_if(instances_, [](const auto& row) { return is_catalog_service(row.first.first); });
   revision_ = machine.revision();
@@ -53,6 +54,7 @@ void HealthChecker::check(const state::Command& command, const state::Applied& a
                           const state::Machine& machine) {
   const state::Operation& operation = command.operation;
   if (!applied.fresh) return;
+  last_known_.check(command, applied, machine);
   has_routing_ = machine.feature_level() >= state::level::kRouting;
   if (const auto* mark = std::get_if<state::MarkInstance>(&operation))
     marked(*mark, applied.reply, machine.time());
@@ -63,7 +65,8 @@ void HealthChecker::check(const state::Command& command, const state::Applied& a
       instances_.erase({wish->service, wish->id});
       if (has_routing_) lost_after_passing_.erase({wish->service, wish->id});
     }
-    if (std::holds_alternative<state::ExpireChecks>(operation)) expired(applied, machine.time());
+    if (const auto* expiry = std::get_if<state::ExpireChecks>(&operation))
+      expired(applied, machine.time(), expiry->last_known_age > milliseconds(0));
   }
   if (const auto* remove = std::get_if<state::DeregisterInstance>(&operation); remove && !remove->lease)
     check_lost({remove->service, remove->id}, true, applied, machine.registry());
@@ -156,11 +159,14 @@ void HealthChecker::marked(const state::MarkInstance& mark, const state::Reply& 
 }
 
 /// There are far fewer instances than one command may change.
-void HealthChecker::expired(const state::Applied& applied, ClusterTime now) {
+void HealthChecker::expired(const state::Applied& applied, ClusterTime now, bool drops_lost) {
   for (const state::Event& event : applied.events) {
     const auto* const change = std::get_if<registry::Change>(&event);
     if (change == nullptr || is_catalog_service(change->service)) continue;
     const InstanceKey key(change->service, change->instance.id);
+    const auto row = instances_.find(key);
+    // A last known instance was dropped.
+    if (change->removed && drops_lost && (row == instances_.end() || row->second.removed)) continue;
     change->removed ? removed(key, instances_[key], now) : made_critical(key, instances_[key], now);
   }
   for (const auto& [key, instance] : instances_) {

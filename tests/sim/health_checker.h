@@ -8,6 +8,7 @@
 #include "registry/instance.h"
 #include "state/command.h"
 #include "state/machine.h"
+#include "tests/sim/last_known_checker.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/verdict.h"
 
@@ -43,7 +44,7 @@ class HealthChecker {
   void update_registration(const state::RegisterInstance& wish, ClusterTime now);
   bool has_passed_before(const state::RegisterInstance& wish) const;
   void marked(const state::MarkInstance& mark, const state::Reply& reply, ClusterTime now);
-  void expired(const state::Applied& applied, ClusterTime now);
+  void expired(const state::Applied& applied, ClusterTime now, bool drops_lost);
   void made_critical(const registry::InstanceKey& key, registry::Instance& instance, ClusterTime now);
   void removed(const registry::InstanceKey& key, registry::Instance& instance, ClusterTime now);
   void compare(const state::Machine& machine);
@@ -56,6 +57,7 @@ class HealthChecker {
 
   const Schedule& schedule_;
   Verdict& verdict_;
+  LastKnownChecker last_known_{verdict_};
   registry::RegistryTable::Table instances_;
   std::set<registry::InstanceKey> lost_after_passing_;  // had passed when their leases ended
   Revision revision_;                                   // before the command that is being checked

@@ -120,6 +120,8 @@ const std::vector<SeededBug>& seeded_bugs() {
        "an instance in maintenance comes back when its owner registers again", 200},
       {"deregistered_instance_comes_back", "an owner undoes what an operator removed", 200},
       {"broken_check_empties_a_service", "instances are removed while none of them is healthy", 200},
+      {"taken_address_stays_last_known", "calls for a lost instance reach another service", 400},
+      {"shared_address_drops_last_known", "a service drops the instances that shared its address", 400},
       {"never_passed_gets_traffic", "a service fails open to an instance that is still starting", 200},
       {"strict_instance_fails_open", "a critical instance receives traffic in spite of strict health", 200},
       {"identical_registration_is_a_change", "an identical registration wakes the watchers", 200},

@@ -46,6 +46,7 @@ void ServiceOwner::add() {
   state::RegisterInstance wish{kService, {}, registered_at_};
   wish.instance.id = kInstance;
   wish.instance.address = "10.0.0.1";
+  wish.instance.port = 80;  // the port of the checked instances
   wish.instance.lease = lease_.id();
   run(std::move(wish), true, [this](const state::Reply& reply) {
     if (reply) {

@@ -123,7 +123,7 @@ void Writer::place_instance() {
   registry::Instance instance;
   instance.id = name_;
   instance.address = "10.0.0.1";
-  instance.port = static_cast<std::uint16_t>(random_.between(1, 9999));
+  instance.port = static_cast<std::uint16_t>(79 + random_.between(1, 9999) % 3);  // other services use 80
   instance.lease = session_.id();
   if (!instance.lease) return again();
   run(state::RegisterInstance{service, std::move(instance)}, true, [](const auto&) {});

@@ -100,6 +100,7 @@ std::vector<Operation> one_of_each() {
           lock::Unlock{"deploy", Token(12), true, {"me", "why"}},
           MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", LeaseId(4)},
           ExpireChecks{},
+          ExpireChecks{ClusterTime(5), milliseconds(60'000)},
           lock::Downgrade{"deploy", LeaseId(4), Token(12)},
           RevokeToken{"ana", "0123456789abcdef"},
           ReplacePassword{"ana", "hash", "new hash"},

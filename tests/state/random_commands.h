@@ -128,7 +128,7 @@ class RandomCommands {
     if (random_.chance(70)) instance.check.remove_after = milliseconds(100 + (any_number(1000) >> 2));
   }
   Operation any_change_of_health(const Machine& machine) {
-    if (random_.chance(40)) return ExpireChecks{};
+    if (random_.chance(40)) return ExpireChecks{{}, milliseconds(random_.below(3) * 500)};
     MarkInstance mark{any_text("service-"), any_text("instance-"),
                       static_cast<registry::Health>(random_.below(3)), any_text("note-")};
     const auto& all = machine.registry().all();

@@ -59,6 +59,16 @@ TEST_CASE("no promise is broken when checkpoints delay writes and the memory quo
   }
 }
 
+TEST_CASE("no promise is broken when last known instances have a maximum age") {
+  for (std::uint64_t seed = 1; seed <= kSeeds / 15; ++seed) {
+    INFO("seed " << seed);
+    WorldOptions options = draw_options(seed);
+    options.node.last_known_age = milliseconds(300);
+    const WorldResult result = World(seed, options).run();
+    CHECK((result.failure ? result.failure->what : "") == "");
+  }
+}
+
 /// 8518: the only voter had been brought up to date, and a member that had missed it said that it had not.
 /// The others: a change of voters needed one whose data was an older copy.
 TEST_CASE("a cluster that needs a member with an older copy does not stand still") {
