@@ -11,6 +11,7 @@
 #include "rpc/http/console.h"
 #include "server/audit_file.h"
 #include "server/certificate_watch.h"
+#include "server/dev_member.h"
 #include "server/encryption.h"
 #include "server/logging.h"
 #include "server/options/options.h"
@@ -82,7 +83,7 @@ int serve(const Parsed& parsed, Logging& logging) {
   net::EventLoop loop;
   asio::signal_set signals(loop.io(), SIGINT, SIGTERM);
   Server* running = nullptr;
-  ServiceManager manager(environment_variable("NOTIFY_SOCKET").value_or(""), logging);
+  ServiceManager manager(parsed.is_dev ? "" : environment_variable("NOTIFY_SOCKET").value_or(""), logging);
   wait_for_signal(signals, running, manager);
   int status = kStopped;
   const auto encryption = load_encryption(options, logging);
@@ -117,6 +118,8 @@ int serve(const Parsed& parsed, Logging& logging) {
     running->start();
     {
       const StatusReport report(loop, running->node(), manager);
+      std::optional<EndpointReport> endpoint_report;
+      if (parsed.is_dev) endpoint_report.emplace(loop, *running);
       loop.run();
     }
     restarts = server->restarts();
@@ -139,6 +142,14 @@ int serve(const Parsed& parsed, Logging& logging) {
   return serve(parsed, logging);
 }
 
+int run_dev_member(Parsed parsed) {
+  exit_with_parent();
+  const auto directory = DevDirectory::create();
+  if (!directory) return complain(directory.error(), kCannotRun, parsed.options.log_format);
+  if (parsed.options.data_dir.empty()) parsed.options.data_dir = (*directory)->path();
+  return run(parsed);
+}
+
 int parse_and_run(int count, char** arguments) {
   // What it writes is its user's alone, the files that SQLite makes too.
   ::umask(0077);
@@ -152,7 +163,7 @@ int parse_and_run(int count, char** arguments) {
     std::cout << parsed->print;
     return kStopped;
   }
-  return run(*parsed);
+  return parsed->is_dev ? run_dev_member(*parsed) : run(*parsed);
 }
 
 }  // namespace

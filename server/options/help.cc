@@ -42,6 +42,10 @@ std::string group_rows(const OptionGroup& group) {
 
 std::string general_rows() {
   std::string text = help_row("--config FILE", "Read options from this TOML file", kOptionColumn);
+  text += help_row("--dev",
+                   "Run a private member for tests, on a free loopback port and with temporary data. Prints "
+                   "its endpoint when it is ready, ignores HOLDFAST_* variables, and exits with its parent",
+                   kOptionColumn);
   text += help_row("--version", "Print the version and exit", kOptionColumn);
   return text + help_row("-h, --help", "Print this help and exit", kOptionColumn);
 }

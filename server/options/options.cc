@@ -6,6 +6,7 @@
 #include <set>
 
 #include "server/options/automatic_options.h"
+#include "server/options/dev_options.h"
 #include "server/options/help.h"
 #include "server/options/option_values.h"
 #include "server/options/options_file.h"
@@ -17,6 +18,7 @@ namespace holdfast::server {
 namespace {
 
 constexpr const char* kFileOption = "config";
+constexpr const char* kDevOption = "dev";
 
 struct Source {
   std::string name;  // what an error calls it
@@ -59,6 +61,8 @@ Result<std::map<std::string, std::string>> read_command_line(const std::vector<s
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   }
   app.add_option(std::string("--") + kFileOption, given[kFileOption])->type_name("FILE");
+  app.add_flag(std::string("--") + kDevOption, given[kDevOption])
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   try {
     app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
   } catch (const CLI::CallForHelp&) {
@@ -112,11 +116,17 @@ Error Parsed::with_origins(Error error) const {
   return error;
 }
 
-Result<Parsed> parse_options(const std::vector<std::string>& arguments, const Environment& environment) {
+Result<Parsed> parse_options(const std::vector<std::string>& arguments, const Environment& variables) {
   Parsed parsed;
-  const auto given = read_command_line(arguments, parsed.print);
+  auto given = read_command_line(arguments, parsed.print);
   if (!given) return fail(given.error());
   if (!parsed.print.empty()) return parsed;
+  parsed.is_dev = given->contains(kDevOption);
+  if (auto prepared = parsed.is_dev ? prepare_dev_options(*given) : Result<void>(); !prepared)
+    return fail(prepared.error());
+  const Environment environment = [&](const std::string& name) {
+    return parsed.is_dev ? std::nullopt : variables(name);
+  };
 
   std::map<std::string, std::string> file;
   std::string file_name;
@@ -144,6 +154,7 @@ Result<Parsed> parse_options(const std::vector<std::string>& arguments, const En
     if (!given->contains(option.name)) parsed.origins["--" + option.name] = source->name;
     if (auto applied = apply(option, *source, parsed.options); !applied) return fail(applied.error());
   }
+  if (parsed.is_dev && !given->contains("data-dir")) parsed.options.data_dir.clear();
   take_certificates(parsed.options);
   if (auto fit = check_together(parsed.options); !fit) return fail(parsed.with_origins(fit.error()));
   if (auto fit = complete_automatic_membership(parsed.options); !fit)

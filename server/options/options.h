@@ -134,6 +134,7 @@ struct Options {
   bool accept_older_copy = false;   ///< trust the data directory though others know it to be an older copy
   bool hold_feature_level = false;  ///< so that the version before can come back
   node::HistoryLimits history;
+  milliseconds last_known_age{0};  ///< zero: no limit
   milliseconds checkpoint_interval{5000};
   std::optional<std::uint64_t> max_memory;  ///< in bytes; 0: no limit; not given: the system's limit
   bool vacuum = false;                      ///< make the files small before it starts
@@ -166,7 +167,8 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 
 struct Parsed {
   Options options;
-  std::string print;  ///< if not empty: --help or --version was asked for, this is the answer
+  std::string print;    ///< if not empty: --help or --version was asked for, this is the answer
+  bool is_dev = false;  ///< --dev: an empty options.data_dir stands for a temporary directory
   /// Of the options that the command line did not give: "--listen" -> "HOLDFAST_LISTEN".
   std::map<std::string, std::string> origins;
 
@@ -176,7 +178,7 @@ struct Parsed {
 
 /// `arguments`: without the program's name.
 /// Errors: kInvalidArgument naming the option, variable or the file's key, what is wrong and what to write.
-Result<Parsed> parse_options(const std::vector<std::string>& arguments, const Environment& environment);
+Result<Parsed> parse_options(const std::vector<std::string>& arguments, const Environment& variables);
 
 /// How a failed start is to be reported: what --log-format says, as far as it can be found, also when other
 /// options are wrong.

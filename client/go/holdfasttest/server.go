@@ -27,7 +27,7 @@ const (
 type Options struct {
 	// Binary is holdfastd or its directory. The default is HOLDFAST_BIN, or else holdfastd in PATH.
 	Binary string
-	// Args are additional arguments for "holdfastd --dev", which rejects data and cluster options.
+	// Args are additional arguments for holdfastd.
 	Args []string
 }
 
@@ -50,7 +50,7 @@ func Start(t testing.TB) *Server {
 // StartWith is like Start, but accepts options.
 func StartWith(t testing.TB, options Options) *Server {
 	t.Helper()
-	s := &Server{process: exec.Command(findBinary(options.Binary), append([]string{"--dev"}, options.Args...)...),
+	s := &Server{process: exec.Command(findBinary(options.Binary), append([]string{"--dev=any-option"}, options.Args...)...),
 		exited: make(chan struct{})}
 	log, err := os.Create(filepath.Join(t.TempDir(), "holdfastd.log"))
 	if err != nil {
