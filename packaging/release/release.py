@@ -49,7 +49,7 @@ ARTIFACTS = {
     "python": Artifact(build_python, packages=("python3-pip", "python3-setuptools", "python3-wheel")),
     "npm": Artifact(build_npm),
     "java": Artifact(build_java, packages=("default-jdk-headless", "maven", "junit5", "libjackson2-core-java", "libsurefire-java",
-                                           *MAVEN_PLUGINS)),
+                                           "libokhttp-java", *MAVEN_PLUGINS)),
     "go": Artifact(build_go),
     "cpp": Artifact(build_cpp),
 }
