@@ -38,6 +38,17 @@ Result<void> check_no_scheme(std::string_view text, std::string_view forms) {
                                           ", for example 127.0.0.1:2379");
 }
 
+/// Returns: the scheme that was removed, in lower case, or an empty string. A final slash is removed too.
+std::string_view strip_url(std::string& address) {
+  std::string_view removed;
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (strncasecmp(address.c_str(), scheme.data(), scheme.size()) == 0) removed = scheme;
+  }
+  address.erase(0, removed.size());
+  if (address.ends_with('/')) address.pop_back();
+  return removed;
+}
+
 }  // namespace
 
 /// The system's own parser decides: it reads "0", "0x0" and "::0" as any address, too. A numeric host is
@@ -85,22 +96,22 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
 }
 
 PastedEndpoint::PastedEndpoint(std::string_view text) : address(trimmed(text)) {
-  const auto take = [this](std::string_view scheme) {
-    const bool is_there = strncasecmp(address.c_str(), scheme.data(), scheme.size()) == 0;
-    if (is_there) address.erase(0, scheme.size());
-    return is_there;
-  };
-  is_https = !take("http://") && take("https://");
-  if (address.ends_with('/')) address.pop_back();
+  const std::string_view scheme = strip_url(address);
+  is_https = scheme == "https://";
+  const std::string_view authority = std::string_view(address).substr(0, address.find('/'));
+  const bool has_port = authority.find(':') != std::string_view::npos && !authority.ends_with(']');
+  if (!scheme.empty() && !has_port) address.insert(authority.size(), is_https ? ":443" : ":80");
 }
 
+/// The port is required, because port 80 is rarely intended for a listener or a peer.
 Result<Endpoint> parse_pasted_endpoint(std::string_view text) {
-  const PastedEndpoint pasted(text);
-  if (auto plain = check_no_scheme(pasted.address, "HOST:PORT or http://HOST:PORT"); !plain)
+  std::string address(trimmed(text));
+  const bool is_https = strip_url(address) == "https://";
+  if (auto plain = check_no_scheme(address, "HOST:PORT or http://HOST:PORT"); !plain)
     return fail(plain.error());
-  if (!pasted.is_https) return parse_endpoint(pasted.address);
+  if (!is_https) return parse_endpoint(address);
   return fail(Errc::kInvalidArgument,
-              "https:// does not enable TLS here; use " + pasted.address + " and set --certs");
+              "https:// does not enable TLS here; use " + address + " and set --certs");
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {

@@ -25,6 +25,13 @@ Endpoint read_host_port(const std::string& name, const std::string& text) {
   return *endpoint;
 }
 
+/// Only the URL of a client's endpoint has a default port. A peer or an instance rarely listens on port 80.
+Endpoint read_explicit_host_port(const std::string& name, const std::string& text) {
+  const bool has_default_port = text.find(PastedEndpoint(text).address) == std::string::npos;
+  if (has_default_port) refuse_word(name, text, "HOST:PORT");
+  return read_host_port(name, text);
+}
+
 std::uint64_t read_number(const std::string& name, const std::string& text) {
   return parse_number(name, text);
 }
@@ -103,7 +110,7 @@ CLI::Option* add_lease_id(CLI::App& app, const std::string& name, client::LeaseI
 
 CLI::Option* add_host_port(CLI::App& app, const std::string& name, Endpoint& target,
                            const std::string& description) {
-  return add_read(app, name, target, description, "HOST:PORT", read_host_port);
+  return add_read(app, name, target, description, "HOST:PORT", read_explicit_host_port);
 }
 
 CLI::Option* add_endpoints(CLI::App& app, const std::string& name, std::vector<std::string>& target,

@@ -5,7 +5,8 @@
 using namespace holdfast;
 
 TEST_CASE("an endpoint is read and written the same") {
-  for (const char* text : {"127.0.0.1:2379", "node-1.example:80", "[::1]:2380", "localhost:0"}) {
+  for (const char* text :
+       {"127.0.0.1:2379", "node-1.example:80", "[::1]:2380", "localhost:0", "holdfast_1:2379"}) {
     const auto endpoint = parse_endpoint(text);
     REQUIRE(endpoint);
     CHECK(endpoint->to_string() == text);
@@ -39,6 +40,17 @@ TEST_CASE("an endpoint is called an IPv6 address only if it is one") {
     REQUIRE_FALSE(endpoint);
     CHECK_THAT(endpoint.error().message, Catch::Contains(problem));
   }
+}
+
+TEST_CASE("a URL without a port has the port of its scheme, but only for a client") {
+  const std::pair<const char*, const char*> cases[] = {
+      {"https://n1.example", "n1.example:443"}, {" HTTP://holdfast_1/ ", "holdfast_1:80"},
+      {"https://[::1]/", "[::1]:443"},          {"https://[::1]:2379", "[::1]:2379"},
+      {"http://n1:2379/", "n1:2379"},           {"n1.example", "n1.example"}};
+  for (const auto& [text, address] : cases) CHECK(PastedEndpoint(text).address == address);
+  CHECK_THAT(parse_endpoint(PastedEndpoint("https://n1/v1").address).error().message,
+             Catch::Contains("has a path"));
+  CHECK_THAT(parse_pasted_endpoint("http://n1").error().message, Catch::Contains("has no port"));
 }
 
 TEST_CASE("a list of endpoints is separated by commas and never empty") {
