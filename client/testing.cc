@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <spawn.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -11,10 +12,8 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <string_view>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include "base/read_file.h"
 #include "base/text.h"
@@ -25,10 +24,8 @@ namespace holdfast::client::testing {
 namespace {
 
 constexpr std::chrono::seconds kServerStartLimit{60};
-constexpr int kServerPollMs = 10;
-/// Runs its arguments, and kills their process group when the test process closes standard input by exiting.
-constexpr const char* kKillWithParent =
-    R"(exec 3<&0 </dev/null; { read -r _ <&3; kill -KILL 0; } & exec "$@" 3<&-)";
+constexpr std::chrono::seconds kServerStopLimit{10};
+constexpr int kServerPollMs = 5;
 
 tl::unexpected<Error> cannot_start(const std::string& why) {
   return tl::unexpected(Error{Errc::kUnavailable, "cannot start holdfastd: " + why});
@@ -41,31 +38,9 @@ std::string find_holdfastd(std::string program) {
   return std::filesystem::is_directory(program, ignored) ? program + "/holdfastd" : program;
 }
 
-/// Without the variables that would configure the member.
-std::vector<char*> server_environment() {
-  std::vector<char*> variables;
-  for (char** variable = environ; *variable != nullptr; ++variable) {
-    if (!std::string_view(*variable).starts_with("HOLDFAST")) variables.push_back(*variable);
-  }
-  variables.push_back(nullptr);
-  return variables;
-}
-
-/// Returns: empty if the member is not ready yet.
-std::string endpoint_in_log(std::string_view log) {
-  constexpr std::string_view kField = " endpoint=";
-  const std::size_t field = log.find(kField, log.find("event=ready"));
-  if (field == std::string_view::npos) return {};
-  log.remove_prefix(field + kField.size());
-  const std::size_t end = log.find_first_of(" \n");
-  return end == std::string_view::npos ? "" : std::string(log.substr(0, end));
-}
-
-/// A new cluster raises its feature level shortly after its first election.
-bool has_all_features(const std::string& endpoint) {
-  const auto status = Client({.endpoints = {endpoint}}).status();
-  return status && !status->members.empty() &&
-         status->members[0].feature_level == status->members[0].max_feature_level;
+/// Reads a memory file from its start, without moving the offset at which the member writes.
+std::string content_of(int descriptor) {
+  return read_file("/proc/self/fd/" + std::to_string(descriptor)).value_or("");
 }
 
 }  // namespace
@@ -74,76 +49,79 @@ class Server::Impl {
  public:
   Impl() = default;
   ~Impl() {
-    if (::getpid() != owner_) return;  // a forked child leaves the member to its parent
-    if (pid_ > 0) {
-      ::kill(-pid_, SIGKILL);
-      while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-      }
+    if (::getpid() == owner_) stop();  // a forked child leaves the member to its parent
+    for (const int descriptor : {output_, log_}) {
+      if (descriptor >= 0) ::close(descriptor);
     }
-    if (lifeline_ >= 0) ::close(lifeline_);
-    std::error_code ignored;
-    if (!directory_.empty()) std::filesystem::remove_all(directory_, ignored);
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  Result<void> spawn(const std::string& program) {
-    std::error_code ignored;
-    std::string directory = std::filesystem::temp_directory_path(ignored) / "holdfast-test-XXXXXX";
-    std::array<int, 2> pipe{};
-    if (::mkdtemp(directory.data()) == nullptr)
-      return cannot_start(directory + ": " + std::generic_category().message(errno));
-    directory_ = directory;
-    if (::pipe2(pipe.data(), O_CLOEXEC) != 0) return cannot_start(std::generic_category().message(errno));
-    lifeline_ = pipe[1];
-
-    const std::string data = directory_ + "/data";
-    const std::vector<const char*> words = {
-        "sh",          "-c",         kKillWithParent, "sh",          program.c_str(),
-        "--data-dir",  data.c_str(), "--listen",      "127.0.0.1:0", "--peer-listen",
-        "127.0.0.1:0", nullptr};
+  Result<void> spawn(std::string program) {
+    // Unlike a pipe, a memory file never blocks the member, and needs no reader.
+    output_ = ::memfd_create("holdfastd-output", MFD_CLOEXEC);
+    log_ = ::memfd_create("holdfastd-log", MFD_CLOEXEC);
+    if (output_ < 0 || log_ < 0) return cannot_start(std::generic_category().message(errno));
     posix_spawn_file_actions_t files;
     ::posix_spawn_file_actions_init(&files);
-    ::posix_spawn_file_actions_adddup2(&files, pipe[0], STDIN_FILENO);
-    ::posix_spawn_file_actions_addopen(&files, STDERR_FILENO, log_path().c_str(), O_WRONLY | O_CREAT, 0600);
-    ::posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
+    ::posix_spawn_file_actions_adddup2(&files, log_, STDERR_FILENO);
+    ::posix_spawn_file_actions_adddup2(&files, output_, STDOUT_FILENO);
+    ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    // The test may have blocked SIGTERM in this thread.
+    sigset_t no_signals;
+    ::sigemptyset(&no_signals);
     posix_spawnattr_t attributes;
     ::posix_spawnattr_init(&attributes);
-    ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
-    const int error = ::posix_spawn(&pid_, "/bin/sh", &files, &attributes,
-                                    const_cast<char* const*>(words.data()), server_environment().data());
+    ::posix_spawnattr_setsigmask(&attributes, &no_signals);
+    ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    std::string option = "--dev";
+    const std::array<char*, 3> words = {program.data(), option.data(), nullptr};
+    const int error = ::posix_spawnp(&pid_, program.c_str(), &files, &attributes, words.data(), environ);
     ::posix_spawnattr_destroy(&attributes);
     ::posix_spawn_file_actions_destroy(&files);
-    ::close(pipe[0]);
-    if (error != 0) return cannot_start("/bin/sh: " + std::generic_category().message(error));
-    return {};
+    if (error == 0) return {};
+    pid_ = 0;
+    return cannot_start(program + ": " + std::generic_category().message(error) +
+                        "; check the program's path, HOLDFAST_BIN and PATH");
   }
 
   Result<void> wait_until_ready() {
     const Instant deadline = sdk::now() + kServerStartLimit;
-    for (;; ::poll(nullptr, 0, kServerPollMs)) {
-      const bool has_exited = ::waitpid(pid_, nullptr, WNOHANG) != 0;
-      const std::string log = read_file(log_path()).value_or("");
-      if (has_exited) {
-        pid_ = 0;
-        return cannot_start(std::string(trimmed(log)) + "; check the program's path, HOLDFAST_BIN and PATH");
+    for (; !has_exited(); ::poll(nullptr, 0, kServerPollMs)) {
+      if (const std::string line = content_of(output_); line.ends_with('\n')) {
+        endpoint = trimmed(line);
+        return {};
       }
-      endpoint = endpoint_in_log(log);
-      if (!endpoint.empty() && has_all_features(endpoint)) return {};
       if (sdk::now() >= deadline)
-        return cannot_start("it was not ready within " + duration_text(kServerStartLimit) + ":\n" + log);
+        return cannot_start("it was not ready within " + duration_text(kServerStartLimit) + ":\n" +
+                            content_of(log_));
     }
+    return cannot_start("it exited; the test server needs holdfastd 0.6.0 or later:\n" +
+                        std::string(trimmed(content_of(log_))));
   }
 
   std::string endpoint;
 
  private:
-  std::string log_path() const { return directory_ + "/log"; }
+  bool has_exited() {
+    if (pid_ > 0 && ::waitpid(pid_, nullptr, WNOHANG) != 0) pid_ = 0;
+    return pid_ == 0;
+  }
+
+  /// The member removes its data directory on SIGTERM, so SIGKILL is only a fallback.
+  void stop() {
+    if (has_exited()) return;
+    ::kill(pid_, SIGTERM);
+    const Instant deadline = sdk::now() + kServerStopLimit;
+    for (; !has_exited(); ::poll(nullptr, 0, kServerPollMs)) {
+      if (sdk::now() >= deadline) ::kill(pid_, SIGKILL);
+    }
+  }
 
   const pid_t owner_ = ::getpid();
-  std::string directory_;
-  pid_t pid_ = 0;      ///< also the ID of its process group
-  int lifeline_ = -1;  ///< the write end of the pipe that kKillWithParent reads
+  pid_t pid_ = 0;
+  int output_ = -1;
+  int log_ = -1;
 };
 
 Result<Server> Server::start(std::string program) {

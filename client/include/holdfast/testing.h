@@ -8,8 +8,8 @@
 /// Support for testing programs that use Holdfast.
 namespace holdfast::client::testing {
 
-/// A real one-member cluster on free loopback ports, with a temporary data directory. The destructor kills
-/// the member and removes the directory. The member is also killed if the test process crashes.
+/// A real one-member cluster, run by `holdfastd --dev` of version 0.6.0 or later. The destructor stops the
+/// member, which removes its temporary data. The member also stops if the test process crashes.
 class [[nodiscard]] Server {
  public:
   /// Returns when the member supports all features. `program` is holdfastd or its directory. The default is
@@ -28,6 +28,13 @@ class [[nodiscard]] Server {
   class Impl;
   explicit Server(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;
+};
+
+/// A new member and a client for each test. Pass it to Catch2's TEST_CASE_METHOD, or derive a GoogleTest
+/// fixture from it. The constructor throws if the member does not start.
+struct Fixture {
+  Server server = Server::start().value();
+  Client client{server.options()};
 };
 
 /// Takes the lock away from its holder, as `holdfast unlock --now` does. When this returns, the lock is free,

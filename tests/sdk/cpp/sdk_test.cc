@@ -180,6 +180,24 @@ TEST_CASE("a test server that cannot start names the program") {
   CHECK_THAT(server.error().message, Catch::Contains("/nonexistent/holdfastd"));
 }
 
+TEST_CASE("a test server whose program rejects --dev names the version that it needs") {
+  const auto server = testing::Server::start("/bin/false");
+  REQUIRE_FALSE(server);
+  CHECK_THAT(server.error().message, Catch::Contains("holdfastd 0.6.0"));
+}
+
+TEST_CASE_METHOD(testing::Fixture, "each test server has its own data, and stops when it is destroyed") {
+  REQUIRE(client.put("app/color", "green"));
+  Options options;
+  {
+    testing::Fixture other;
+    CHECK(other.client.get("app/", {.prefix = true}).value().entries.empty());
+    options = other.server.options();
+  }
+  options.call_timeout = 100ms;
+  CHECK(outcome(Client(options).get("app/color")) == "unavailable");
+}
+
 TEST_CASE_METHOD(Member, "a hundred waiting lock requests use no threads, and are granted one at a time") {
   Lock first = client.lock("deploy").value();
   const auto threads = count_threads();
