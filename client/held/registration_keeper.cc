@@ -27,6 +27,10 @@ constexpr milliseconds kBetweenMarks{500};
 constexpr milliseconds kProbeTimeout{1000};
 constexpr milliseconds kBetweenProbes{100};
 
+bool rejects_properties(Errc code) {
+  return code == Errc::kInvalidArgument || code == Errc::kLimitExceeded || code == Errc::kNotEnabled;
+}
+
 kj::Promise<bool> accepts_connections(net::EventLoop& loop, const Endpoint& address) {
   auto outcome = kj::newPromiseAndFulfiller<bool>();
   auto connector = kj::heap<net::Connector>(loop, address, kProbeTimeout,
@@ -60,7 +64,11 @@ kj::Promise<Result<Registered>> RegistrationKeeper::begin() {
     engine_.discard(number_);
     return Result<Registered>(fail(std::move(prepared.error())));
   }
-  return register_once().then([this](Result<void> done) -> Result<Registered> {
+  const Result<void> available = options_.outlast_outages ? engine_.check_known_outage() : Result<void>();
+  auto first = available ? register_once()
+                         : kj::Promise<Result<void>>(
+                               Result<void>(fail(Errc::kUnavailable, named(available.error().message))));
+  return first.then([this](Result<void> done) -> Result<Registered> {
     const bool waits = !done && options_.outlast_outages && !is_over_ && may_pass(done.error());
     if (auto going = done || waits ? start_check() : done; !going) {
       is_over_ = true;
@@ -70,6 +78,7 @@ kj::Promise<Result<Registered>> RegistrationKeeper::begin() {
       return fail(std::move(going.error()));
     }
     if (waits) {
+      engine_.start_fell_back();
       report(Event::kOutage,
              done.error().message + "; the instance will be registered once the cluster is available");
     }
@@ -140,7 +149,20 @@ kj::Promise<Result<void>> RegistrationKeeper::in_turn(kj::Function<kj::Promise<R
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::register_under_lease(Instant deadline) {
-  return in_turn([this, deadline] { return send_registration(with_present_health(instance_), deadline); });
+  return in_turn([this, deadline] { return send_own_instance(deadline); });
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::send_own_instance(Instant deadline) {
+  return send_registration(with_present_health(instance_), deadline)
+      .then([this, deadline](Result<void> done) -> kj::Promise<Result<void>> {
+        if (done) before_update_.reset();
+        if (done || !before_update_ || !rejects_properties(done.error().code)) return done;
+        engine_.warn(
+            named("the update was rejected, so the previous properties remain: " + done.error().message));
+        instance_ = *std::exchange(before_update_, std::nullopt);
+        static_cast<void>(start_check());
+        return send_own_instance(deadline);
+      });
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::send_in_order(Write write, Send send) {
@@ -202,6 +224,8 @@ kj::Promise<Result<void>> RegistrationKeeper::update(client::Instance instance) 
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::send_update(client::Instance instance, Instant deadline) {
+  if (registration_.state() == State::kLeasing)
+    return finish_update(instance, fail(Errc::kUnavailable, named("it currently has no lease")));
   // Others may have marked it, or its ttl check may have run out: only the registry knows its health.
   return resolve(engine_, service_, {.with_removed = true, .id = instance_.id})
       .then([this, instance,
@@ -222,11 +246,24 @@ kj::Promise<Result<void>> RegistrationKeeper::send_update(client::Instance insta
         next.note = own->note;
         return send_registration(std::move(next), deadline);
       })
-      .then([this, instance](Result<void> done) -> Result<void> {
-        if (!done) return done;
-        instance_ = instance;
-        return start_check();
-      });
+      .then([this, instance](Result<void> done) { return finish_update(instance, std::move(done)); });
+}
+
+Result<void> RegistrationKeeper::finish_update(const client::Instance& instance, Result<void> sent) {
+  if (sent) {
+    before_update_.reset();
+    instance_ = instance;
+    return start_check();
+  }
+  // kDiskFull is a rejection by a serving cluster, for example because of a quota.
+  const bool is_outage = may_pass(sent.error()) && sent.error().code != Errc::kDiskFull;
+  if (!is_outage || registration_.state() == State::kStopped) return sent;
+  if (!before_update_) before_update_ = instance_;
+  instance_ = instance;
+  registration_.require(Write::kRegistration);
+  catch_up();
+  if (auto started = start_check(); !started) return started;
+  return fail(Errc::kUnknown, sent.error().message + "; the update will be sent again");
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::mark(client::CheckResult result) {

@@ -53,12 +53,16 @@ class RegistrationKeeper final : public Task {
   kj::Promise<Result<void>> register_under_lease(Instant deadline);
   /// Runs `write` after those that were asked for before.
   kj::Promise<Result<void>> in_turn(kj::Function<kj::Promise<Result<void>>()> write);
-  // These four require their turn.
+  // The functions from send_in_order() to send_health() require their turn.
   /// Numbers the request, and repeats it without the number if the cluster is too old. Requires: a lease.
   kj::Promise<Result<void>> send_in_order(Write write, Send send);
   kj::Promise<Result<void>> send_registration(client::Instance instance, Instant deadline);
+  /// Registers instance_, and rolls back a deferred update if the cluster rejects it.
+  kj::Promise<Result<void>> send_own_instance(Instant deadline);
   kj::Promise<Result<void>> send_update(client::Instance instance, Instant deadline);
   kj::Promise<Result<void>> send_health(Instant deadline);
+  /// Keeps the new properties unless the cluster has rejected them. Returns: the result for the owner.
+  Result<void> finish_update(const client::Instance& instance, Result<void> sent);
   client::CheckResult present_health() const;
   client::Instance with_present_health(client::Instance instance) const;
   Result<void> prepare_check();
@@ -95,6 +99,8 @@ class RegistrationKeeper final : public Task {
   const client::RegisterOptions options_;
   client::Instance instance_;                 ///< with the health that it began with
   std::shared_ptr<client::Checker> checker_;  // owners: see Registered
+  /// The properties before an update that an outage has deferred.
+  std::optional<client::Instance> before_update_;
 
   session::Registration registration_;
   std::shared_ptr<LeaseState> lease_state_;  // owners: see Registered

@@ -42,10 +42,20 @@ kj::Promise<Result<void>> Subscription::begin(IfUnavailable if_unavailable) {
   if_unavailable_ = if_unavailable;
   auto beginning = kj::newPromiseAndFulfiller<Result<void>>();
   beginning_ = kj::mv(beginning.fulfiller);
+  start_serving();
+  return kj::mv(beginning.promise);
+}
+
+void Subscription::begin_in_background() {
+  begun_ = true;
+  retry_ = fresh_retry(kNever);
+  start_serving();
+}
+
+void Subscription::start_serving() {
   serving_ = serve().eagerlyEvaluate([this](kj::Exception&& exception) {
     give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
   });
-  return kj::mv(beginning.promise);
 }
 
 void Subscription::stop() {
@@ -144,8 +154,9 @@ kj::Promise<void> Subscription::again(Link* link, Error error) {
   if (over_) {
     return kj::READY_NOW;
   }
-  if (engine_.login().retries_after(error.code, sent_at_) ||
-      (begun_ && engine_.login().awaits_rotation(error))) {
+  const bool logs_in_again = engine_.login().retries_after(error.code, sent_at_);
+  if (!logs_in_again) attempt_failed(error);
+  if (logs_in_again || (begun_ && engine_.login().awaits_rotation(error))) {
     error.code = Errc::kUnavailable;
     link = nullptr;  // the member is not to blame
   }

@@ -24,6 +24,8 @@ class Subscription : public Task {
   enum class IfUnavailable { kGiveUp, kGoOn };
   /// Done when a member has begun to serve it. Errors: what cannot be recovered from; kUnavailable in time.
   kj::Promise<Result<void>> begin(IfUnavailable if_unavailable = IfUnavailable::kGiveUp);
+  /// As begin(), but keeps trying without a deadline, and passes a permanent error to finish().
+  void begin_in_background();
   /// No more events; discards the task.
   void stop();
   void close() override;
@@ -39,12 +41,15 @@ class Subscription : public Task {
   virtual void finish(Error error) = 0;
   /// An open watch has lost its permission. Returns: true to keep trying instead of calling finish().
   virtual bool outlasts_denial(const Error& /*error*/) { return false; }
+  /// Called for each failed attempt, whether or not another attempt follows.
+  virtual void attempt_failed(const Error& /*error*/) {}
 
   /// The member ends the watch.
   void ended(Error error);
   Engine& engine() { return engine_; }
 
  private:
+  void start_serving();
   kj::Promise<void> serve();
   kj::Promise<void> serve_over(kj::Own<Link> link);
   milliseconds attempt_timeout() const;

@@ -113,6 +113,16 @@ Engine::~Engine() { wakeups_.run(); }
 
 Instant Engine::call_deadline() const { return now() + options_.call_timeout; }
 
+void Engine::start_fell_back() {
+  // While a member is serving, no recovery would follow to reset the flag.
+  if (!calls_.is_serving()) outage_.waited();
+}
+
+Result<void> Engine::check_known_outage() const {
+  if (!outage_.has_waited()) return {};
+  return fail(Errc::kUnavailable, "no member is serving yet: " + calls_.describe());
+}
+
 void Engine::spawn(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
 
 void Engine::remote_release(kj::Promise<void> task) { remote_releases_.add(kj::mv(task)); }

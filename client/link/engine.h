@@ -65,6 +65,12 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   /// may have used it.
   std::uint64_t next_number() { return ++last_number_; }
 
+  /// A start has fallen back to its cache file, or a registration to the background.
+  void start_fell_back();
+  /// Errors: kUnavailable from start_fell_back() until the outage ends. A start that can fall back then does
+  /// so immediately, so that a program waits for an outage only once.
+  Result<void> check_known_outage() const;
+
   /// Runs until it is done or the engine ends.
   void spawn(kj::Promise<void> task);
   /// As spawn(), and close() waits for it.

@@ -19,6 +19,7 @@ void OutageLog::recovered(Instant now) {
           duration_text(std::chrono::round<std::chrono::seconds>(now - *failing_since_)));
   }
   failing_since_.reset();
+  has_waited_ = false;
 }
 
 }  // namespace holdfast::sdk

@@ -37,8 +37,8 @@ void Picker::set(std::vector<SharedInstance> instances) {
   chosen_until_ = Instant::min();
 }
 
-std::optional<Picker::Pick> Picker::pick(Instant now) {
-  if (instances_.empty()) return std::nullopt;
+SharedInstance Picker::pick(Instant now) {
+  if (instances_.empty()) return nullptr;
   if (now >= chosen_until_) {
     if (auto chosen = choose(now); chosen != chosen_) {
       chosen_ = std::move(chosen);
@@ -51,31 +51,25 @@ std::optional<Picker::Pick> Picker::pick(Instant now) {
     }
   }
   std::ranges::pop_heap(turns_, std::greater(), &Turn::due);
-  Pick pick{turns_.back().instance, now};
-  turns_.back().due += stride_of(*pick.instance);
+  SharedInstance picked = turns_.back().instance;
+  turns_.back().due += stride_of(*picked);
   std::ranges::push_heap(turns_, std::greater(), &Turn::due);
-
-  const auto failure = failures_.find(pick.instance->id);
-  if (failure != failures_.end() && now >= failure->second.until && failure->second.trials > 0) {
-    --failure->second.trials;
-    pick.is_trial = true;
-  }
-  return pick;
+  return picked;
 }
 
-void Picker::failed(const Pick& pick, Instant now) {
-  const auto is_it = [&pick](const SharedInstance& one) { return is_same_process(*one, *pick.instance); };
+void Picker::failed(const SharedInstance& instance, Instant now) {
+  const auto is_it = [&instance](const SharedInstance& one) { return is_same_process(*one, *instance); };
   if (std::ranges::none_of(instances_, is_it)) return;
-  const auto [found, is_first] = failures_.try_emplace(pick.instance->id);
+  const auto [found, is_first] = failures_.try_emplace(instance->id);
   Failure& failure = found->second;
-  // Calls that were under way together count once.
-  if (!is_first && pick.time < failure.until) return;
-  const int doublings = pick.is_trial ? std::min(failure.doublings + 1, kMostDoublings) : 0;
-  failure = {pick.instance, now + leave_out_ * (1 << doublings), doublings, kTrials};
+  if (!is_first && now < failure.until) return;
+  const bool is_repeated = !is_first && now - failure.until <= kDoublingWindow;
+  const int doublings = is_repeated ? std::min(failure.doublings + 1, kMostDoublings) : 0;
+  failure = {instance, now + leave_out_ * (1 << doublings), doublings};
   chosen_until_ = Instant::min();
 }
 
-/// Those of the nearest zone that are not left out; if all are left out, all of every zone.
+/// Returns: the nearest instances that are not excluded, or the nearest instances if all are excluded.
 std::vector<SharedInstance> Picker::choose(Instant now) {
   chosen_until_ = kNever;
   std::vector<SharedInstance> chosen;
@@ -89,7 +83,12 @@ std::vector<SharedInstance> Picker::choose(Instant now) {
       chosen.push_back(instance);
     }
   }
-  return chosen.empty() ? instances_ : chosen;
+  if (!chosen.empty()) return chosen;
+  const std::size_t nearest = zone_nearness(near_, instances_[0]->zone);
+  for (const SharedInstance& instance : instances_) {
+    if (zone_nearness(near_, instance->zone) == nearest) chosen.push_back(instance);
+  }
+  return chosen;
 }
 
 double Picker::stride_of(const client::Instance& instance) const {

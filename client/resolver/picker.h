@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,29 +12,23 @@
 
 namespace holdfast::sdk {
 
-/// Whose turn it is, and who is left out after a failed call. Pure.
+/// Picks instances, and excludes an instance after a failed call: docs/internals/client-routing.md. Pure.
 ///
 /// An instance of weight w is due every 1/w rounds, and the one that is due first is picked: O(log n). Each
 /// begins at a random point of its stride, so that callers who start together do not all call the same one.
 class Picker {
  public:
   static constexpr int kMostDoublings = 4;
-  /// If one of the first so many calls fails after an instance was left out, it has not recovered.
-  static constexpr int kTrials = 3;
-
-  struct Pick {
-    SharedInstance instance = {};
-    Instant time = {};
-    bool is_trial = false;
-  };
+  /// An exclusion that starts at most this long after the end of the previous exclusion lasts twice as long.
+  static constexpr Duration kDoublingWindow = std::chrono::seconds(30);
 
   Picker(const client::ResolverOptions& options, Random random);
 
   /// Requires: the nearest come first.
   void set(std::vector<SharedInstance> instances);
-  /// Returns: nullopt only if there is no instance.
-  std::optional<Pick> pick(Instant now);
-  void failed(const Pick& pick, Instant now);
+  /// Returns: null only if there is no instance.
+  SharedInstance pick(Instant now);
+  void failed(const SharedInstance& instance, Instant now);
 
  private:
   struct Turn {
@@ -46,7 +39,6 @@ class Picker {
     SharedInstance instance = {};
     Instant until = {};
     int doublings = 0;
-    int trials = 0;  ///< that are left
   };
 
   std::vector<SharedInstance> choose(Instant now);

@@ -33,8 +33,9 @@ class ResolverState {
   ResolverState(std::string service, client::ResolverOptions options, std::function<void(std::string)> warn)
       : service_(std::move(service)),
         options_(std::move(options)),
+        warn_(std::move(warn)),
         cache_(
-            options_.cache_file, [this](bool is_deleted) { return save_cache(is_deleted); }, std::move(warn)),
+            options_.cache_file, [this](bool is_deleted) { return save_cache(is_deleted); }, warn_),
         picker_(options_, Random(static_cast<std::uint64_t>(now().time_since_epoch().count()))) {
     owner_.claim();
   }
@@ -64,6 +65,14 @@ class ResolverState {
     return has_heard_;
   }
 
+  /// `reason`: why no member has sent the list.
+  void log_start_from_cache(const std::string& reason) {
+    const std::lock_guard guard(mutex_);
+    warn_(reason + "; starting from the cache file " + cache_.path() + ", which is " +
+          duration_text(std::chrono::ceil<milliseconds>(now() - current_at_)) + " old");
+    log_last_known();
+  }
+
   /// `asked_at`: when its member was asked for the list. Returns: whether the callbacks are due.
   bool apply(const RegistryUpdate& update, Instant asked_at, bool is_stale) {
     InstancesInUse used;
@@ -80,9 +89,10 @@ class ResolverState {
     cache_.source_succeeded();
     cache_.data_changed();
     changed_.notify_all();
-    if (used.basis == in_use_.basis && are_equal(used.instances, in_use_.instances)) return false;
-    use(std::move(used));
-    return is_open_;
+    const bool has_changed = used.basis != in_use_.basis || !are_equal(used.instances, in_use_.instances);
+    if (has_changed) use(std::move(used));
+    log_last_known();
+    return has_changed && is_open_;
   }
 
   void confirm(Instant time) {
@@ -119,14 +129,14 @@ class ResolverState {
     cache_.close();
   }
 
-  std::optional<Picker::Pick> pick() {
+  SharedInstance pick() {
     const std::lock_guard guard(mutex_);
     return picker_.pick(now());
   }
 
-  void failed(const Picker::Pick& pick) {
+  void failed(const SharedInstance& instance) {
     const std::lock_guard guard(mutex_);
-    picker_.failed(pick, now());
+    picker_.failed(instance, now());
   }
 
   client::Resolution resolution() {
@@ -153,6 +163,17 @@ class ResolverState {
     in_use_ = std::move(used);
   }
 
+  /// Requires: mutex_ is held.
+  void log_last_known() {
+    const std::size_t count = in_use_.instances.size();
+    const bool is_last_known = in_use_.basis == client::Resolution::Basis::kLeasesLost && count > 0;
+    if (std::exchange(is_last_known_logged_, is_last_known) == is_last_known) return;
+    warn_("service \"" + service_ + "\": " +
+          (is_last_known ? "the leases of all instances expired; using the last known instances (" +
+                               std::to_string(count) + ")"
+                         : "stopped using the last known instances"));
+  }
+
   ServiceRecord record() {
     const std::lock_guard guard(known_mutex_);
     return known_.record();
@@ -177,6 +198,7 @@ class ResolverState {
 
   const std::string service_;
   const client::ResolverOptions options_;
+  const std::function<void(std::string)> warn_;
   OwnerProcess owner_;
   CacheWriter cache_;
 
@@ -203,6 +225,7 @@ class ResolverState {
   bool is_served_ = false;
   bool is_confirmed_ = false;  ///< the list came from a member with a leader
   bool is_open_ = false;
+  bool is_last_known_logged_ = false;
 };
 
 namespace {
@@ -233,7 +256,12 @@ class ResolverTask final : public RegistryWatch {
     state_->cut_off();
   }
 
+  void attempt_failed(const Error& error) override {
+    if (!has_list_) state_->cache().start_failed(to_public(error).code);
+  }
+
   void take(RegistryUpdate update) override {
+    has_list_ = true;
     const bool is_stale = asked_at_ >= std::exchange(stale_from_, kNever);
     if (update.is_whole) confirming_ = confirm().eagerlyEvaluate([](kj::Exception&&) {});
     if (state_->apply(update, asked_at_, is_stale)) {
@@ -266,6 +294,7 @@ class ResolverTask final : public RegistryWatch {
   Instant stale_from_;                          ///< from when any member's list is better than none
   Link* link_ = nullptr;                        ///< valid while subscribed
   Instant asked_at_;
+  bool has_list_ = false;
   kj::Promise<void> confirming_ = nullptr;
 };
 
@@ -291,13 +320,23 @@ class Resolver::Impl {
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  /// Errors: kUnavailable: it goes on trying.
-  Result<void> follow(bool may_start_stale) {
+  /// `may_fall_back`: the caller has loaded a cache file from which the resolver may start.
+  /// Errors: kUnavailable, and the task keeps trying.
+  Result<void> follow(bool may_fall_back) {
+    // The cache file may be newer than the list of a member without a leader.
+    const bool prefers_file = may_fall_back && !state->resolution().instances.empty();
     // This thread waits meanwhile.
-    Result<void> begun = runtime_->run<void>([this, may_start_stale](sdk::Engine& engine) {
+    Result<void> begun = runtime_->run<void>([&](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
       number_ = engine.next_number();
-      return engine.make<sdk::ResolverTask>(number_, state, may_start_stale)
-          .begin(sdk::Subscription::IfUnavailable::kGoOn);
+      auto& task =
+          engine.make<sdk::ResolverTask>(number_, state, state->options().open_from_cache && !prefers_file);
+      // The list of a member without a leader is better than an empty file.
+      const bool is_file_best = prefers_file || (may_fall_back && engine.calls().current().get() == nullptr);
+      auto available = engine.check_known_outage();
+      if (available || !is_file_best) return task.begin(sdk::Subscription::IfUnavailable::kGoOn);
+      task.begin_in_background();
+      available.error().message.insert(0, "watch service \"" + state->service() + "\": ");
+      return available;
     });
     if (state->wait_for_list(begun ? runtime_->options().call_timeout : milliseconds(0))) return {};
     if (auto error = state->error()) return tl::unexpected(*std::move(error));
@@ -320,7 +359,6 @@ class Resolver::Impl {
 
 struct Picked::Call {
   std::weak_ptr<sdk::ResolverState> resolver = {};
-  sdk::Picker::Pick pick = {};
 };
 
 Picked::Picked(std::shared_ptr<const Instance> instance, std::shared_ptr<const Call> call)
@@ -328,7 +366,7 @@ Picked::Picked(std::shared_ptr<const Instance> instance, std::shared_ptr<const C
 
 void Picked::failed() const {
   const auto resolver = call_->resolver.lock();
-  if (resolver && !resolver->is_forked()) resolver->failed(call_->pick);
+  if (resolver && !resolver->is_forked()) resolver->failed(instance_);
 }
 
 Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOptions options) {
@@ -336,22 +374,18 @@ Result<Resolver> Resolver::open(Client& client, std::string service, ResolverOpt
   if (auto refused = client.impl_->runtime->begin()) return tl::unexpected(*std::move(refused));
   const bool has_cache = !options.cache_file.empty();
   const bool may_fall_back = has_cache && options.open_from_cache;
-  const bool may_start_stale = options.open_from_cache;
   auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(service), std::move(options));
   // Also if a member serves: the file has the instances that the member names as lost.
   const auto cached = has_cache ? impl->state->load_cache() : holdfast::Result<void>();
-  // The cache file may be newer than the list of a member without a leader.
-  const bool has_cached_instances = has_cache && cached && !impl->state->resolution().instances.empty();
-  if (auto followed = impl->follow(may_start_stale && !has_cached_instances); !followed) {
+  if (auto followed = impl->follow(may_fall_back && cached); !followed) {
     Error& error = followed.error();
     impl->state->cache().start_failed(error.code);
     if (may_fall_back && !cached && error.code == Errc::kUnavailable)
       error.message += "; " + cached.error().message;
     if (!may_fall_back || !cached || error.code != Errc::kUnavailable)
       return tl::unexpected(std::move(error));
-    client.impl_->runtime->logger()(error.message + "; starting from the cache file " +
-                                    impl->state->cache().path() + ", which is " +
-                                    duration_text(impl->state->resolution().age) + " old");
+    impl->state->log_start_from_cache(error.message);
+    client.impl_->runtime->post([](sdk::Engine& engine) { engine.start_fell_back(); });
   }
   if (const auto started = impl->state->cache().start(); !started) return tl::unexpected(started.error());
   impl->report_first_list();
@@ -366,12 +400,12 @@ Resolver::~Resolver() = default;
 Result<Picked> Resolver::pick() {
   const auto& state = impl_->state;
   if (state->is_forked()) return tl::unexpected(sdk::made_before_fork());
-  const auto pick = state->pick();
-  if (!pick) {
+  auto instance = state->pick();
+  if (!instance) {
     return tl::unexpected(
         Error{Errc::kServiceNotFound, "service \"" + state->service() + "\" has no available instance"});
   }
-  return Picked(pick->instance, std::make_shared<const Picked::Call>(Picked::Call{state, *pick}));
+  return Picked(std::move(instance), std::make_shared<const Picked::Call>(Picked::Call{state}));
 }
 
 Resolution Resolver::resolution() const {

@@ -148,9 +148,18 @@ class SettingsFollower final : public Task {
     });
   }
 
+  /// Errors: as Engine::check_known_outage().
+  Result<void> check_known_outage() const {
+    if (auto available = engine_.check_known_outage(); !available)
+      return fail(named(std::move(available.error())));
+    return {};
+  }
+
   /// Starts the updates. If the first read has failed, they start with another read.
   void follow(bool has_copy) {
     if (state_->is_stopped()) return;  // the client was closed
+    has_read_ = has_copy;
+    if (!has_copy) engine_.start_fell_back();
     following_ = (has_copy ? watch() : read_again(kBeforeReadingAgain))
                      .eagerlyEvaluate([this](kj::Exception&& exception) {
                        give_up({Errc::kCorrupt, exception.getDescription().cStr(), {}});
@@ -224,6 +233,7 @@ class SettingsFollower final : public Task {
   }
 
   kj::Promise<void> recover(Error why) {
+    if (!has_read_) state_->start_failed(to_public(why).code);
     if (why.code == Errc::kPermissionDenied) return await_permission(std::move(why));
     if (!is_history_gap(why.code) && !is_safe_to_retry(why.code) && !is_unknown(why.code) &&
         !engine_.login().awaits_rotation(why)) {
@@ -251,6 +261,7 @@ class SettingsFollower final : public Task {
         .then([this] { return read(engine_.call_deadline()); })
         .then([this](Result<void> done) {
           if (!done) return recover(std::move(done.error()));
+          has_read_ = true;
           state_->allow();
           if (!state_->is_withholding()) notify_settings_changed(engine_, state_);
           return watch();
@@ -277,6 +288,7 @@ class SettingsFollower final : public Task {
 
   Engine& engine_;
   const std::shared_ptr<SettingsState> state_;  // owners: see Settings::Impl
+  bool has_read_ = false;
   milliseconds denial_pause_{0};
   std::optional<RangeCursor> cursor_;
   std::unique_ptr<SettingsWatch> watch_;
@@ -305,12 +317,13 @@ class Settings::Impl {
 
   Result<void> begin() {
     state->peek_cache();
-    // This thread waits meanwhile.
-    const Result<void> first_read = runtime_->run<void>([this](sdk::Engine& engine) {
-      number_ = engine.next_number();
-      return engine.make<sdk::SettingsFollower>(number_, state).begin();
-    });
-    if (auto opened = state->open(first_read); !opened) return opened;
+    Result<void> first_read;
+    if (state->has_cache_file()) first_read = with_follower(&sdk::SettingsFollower::check_known_outage);
+    // During a known outage, only a start without a usable cache file waits for the cluster.
+    if (first_read || !state->open(first_read)) {
+      first_read = with_follower(&sdk::SettingsFollower::begin);
+      if (auto opened = state->open(first_read); !opened) return opened;
+    }
     runtime_->post([number = number_, has_copy = first_read.has_value()](sdk::Engine& engine) {
       engine.find<sdk::SettingsFollower>(number)->follow(has_copy);
     });
@@ -320,6 +333,18 @@ class Settings::Impl {
   const std::shared_ptr<sdk::SettingsState> state;  // owners: this, its follower, and a waiting on_change
 
  private:
+  /// Calls a method of the follower on the I/O thread, and waits for the result.
+  template <typename Method>
+  Result<void> with_follower(Method method) {
+    return runtime_->run<void>([this, method](sdk::Engine& engine) {
+      if (number_ == 0) {
+        number_ = engine.next_number();
+        engine.make<sdk::SettingsFollower>(number_, state);
+      }
+      return (engine.find<sdk::SettingsFollower>(number_)->*method)();
+    });
+  }
+
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   std::uint64_t number_ = 0;
 };

@@ -28,6 +28,7 @@ class SettingsState {
   const SettingsSource& source() const { return *source_; }
 
   // For the application's threads.
+  bool has_cache_file() const { return !cache_.path().empty(); }
   /// Reads the position in the cache file. Requires: the first read has not started.
   void peek_cache();
   /// Publishes the first copy, or else the cache file. Requires: no update arrives during the call.
@@ -57,6 +58,8 @@ class SettingsState {
   /// Sets error() until allow() is called. Returns: false if the permission was already denied.
   bool deny(client::Error why);
   void allow();
+  /// Reports a failure of the first read, which runs in the background after a start from the cache file.
+  void start_failed(client::Errc code) { cache_.start_failed(code); }
   /// Returns: whether the caller must schedule run_callbacks(). At most one call is waiting at a time.
   bool request_callbacks();
 

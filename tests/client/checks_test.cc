@@ -325,6 +325,37 @@ TEST_CASE_METHOD(ManualTime, "an update changes the details for good, and keeps 
   CHECK(registration->mark(Health::kPassing).error().code == Errc::kInstanceNotFound);
 }
 
+TEST_CASE("an update during an outage is sent later, and is rolled back if the cluster rejects it") {
+  Service service;
+  service.stop_member(0);
+  auto options = options_for(service);
+  options.call_timeout = 200ms;
+  Client client(options);
+  auto registration =
+      client.register_instance("web", {.id = "1", .tags = {"blue"}}, {.outlast_outages = true});
+  REQUIRE(registration);
+  CHECK(registration->update({.tags = {"green"}}).error().code == Errc::kUnknown);
+  std::vector<std::string> expected;
+  SECTION("accepted") { expected = {"green"}; }
+  SECTION("rejected") {
+    service.fault("registry.register",
+                  {holdfast::fake::Fault::Kind::kRefuse, holdfast::Errc::kLimitExceeded});
+    expected = {"blue"};
+  }
+  service.start_member(0);
+  const auto is_listed = [&] {
+    const auto found = client.resolve("web");
+    return found && found->size() == 1 && found->front().tags == expected;
+  };
+  REQUIRE(eventually(is_listed));
+
+  service.stop_member(0);
+  CHECK(registration->update({.tags = {"red"}}).error().code == Errc::kUnknown);
+  expected = {"red"};
+  service.start_member(0);
+  CHECK(eventually(is_listed));
+}
+
 TEST_CASE("a client that is destroyed deregisters its instances before it ends their leases") {
   Service service;
   auto client = std::make_unique<Client>(options_for(service));

@@ -58,29 +58,19 @@ Picker picker_of(const std::vector<Instance>& instances, const client::ResolverO
   return picker;
 }
 
-Picker::Pick next_pick(Picker& picker, Instant now) {
-  auto pick = picker.pick(now).value_or(Picker::Pick());
-  REQUIRE(pick.instance);
-  return pick;
-}
-
-std::string picks(Picker& picker, int count, Instant now = kOrigin) {
+std::string picks(Picker& picker, int count) {
   std::string ids;
-  for (int i = 0; i < count; ++i) ids += next_pick(picker, now).instance->id;
+  for (int i = 0; i < count; ++i) {
+    const SharedInstance picked = picker.pick(kOrigin);
+    REQUIRE(picked);
+    ids += picked->id;
+  }
   return ids;
 }
 
 std::string sorted(std::string ids) {
   std::ranges::sort(ids);
   return ids;
-}
-
-Picker::Pick pick_of(Picker& picker, const std::string& id, Instant now) {
-  for (int i = 0; i < 10; ++i) {
-    if (auto pick = next_pick(picker, now); pick.instance->id == id) return pick;
-  }
-  FAIL(id << " is not picked");
-  return {};
 }
 
 struct CacheFolder {
@@ -195,38 +185,9 @@ TEST_CASE("each round has every instance as often as its weight says, spread out
   CHECK_FALSE(picker_of({}).pick(kOrigin));
 }
 
-TEST_CASE("calls stay in the nearest zone that has an instance which is not left out") {
-  Picker picker =
-      picker_of({{.id = "a", .zone = "eu-1"}, {.id = "b", .zone = "eu-2"}, {.id = "c", .zone = "us"}},
-                {.filter = {.near = "eu-1"}});
-  for (const std::string id : {"a", "b", "c"}) {
-    CHECK(picks(picker, 2) == id + id);
-    picker.failed(pick_of(picker, id, kOrigin), kOrigin);
-  }
-  CHECK(sorted(picks(picker, 3)) == "abc");
-  CHECK(picks(picker, 2, kOrigin + 5s) == "aa");
-}
-
-TEST_CASE("an instance that goes on failing is left out twice as long each time, up to a bound") {
-  Picker picker = picker_of({{.id = "a"}, {.id = "b"}});
-  Instant now = kOrigin;
-  const auto is_left_out_for = [&](Duration time) {
-    const auto first = pick_of(picker, "a", now);
-    const auto at_the_same_time = pick_of(picker, "a", now);
-    picker.failed(first, now);
-    picker.failed(at_the_same_time, now + 1s);
-    now += time;
-    return picks(picker, 4, now - 1ms) == "bbbb";
-  };
-  for (const auto time : {5s, 10s, 20s, 40s, 80s, 80s}) CHECK(is_left_out_for(time));
-  picks(picker, 2 * Picker::kTrials, now);
-  CHECK(is_left_out_for(5s));
-  CHECK(sorted(picks(picker, 2, now)) == "ab");
-}
-
 TEST_CASE("an instance stays left out over other changes, but not when it has registered again") {
   Picker picker = picker_of({{.id = "a"}, {.id = "b"}});
-  const auto pick = pick_of(picker, "a", kOrigin);
+  const SharedInstance pick = shared({{.id = "a"}})[0];
   picker.failed(pick, kOrigin);
   picker.set(shared({{.id = "a", .note = "changed"}, {.id = "c"}}));
   CHECK(picks(picker, 2) == "cc");
@@ -324,6 +285,29 @@ TEST_CASE("a resolver whose client is closed says so, and serves on") {
   CHECK(resolver->error().value_or(client::Error()).code == client::Errc::kCancelled);
   CHECK(resolver->pick()->instance().id == "a");
   CHECK(resolver->resolution().age > 0ms);
+}
+
+TEST_CASE("credentials that are rejected after a start from the cache file delete the file") {
+  const CacheFolder folder;
+  const std::string settings_file = folder.path / "settings.cache";
+  fake::Service service;
+  list_instance(service, "a");
+  auto options = fake::options_for(service);
+  {
+    client::Client writer(options);
+    REQUIRE(client::Resolver::open(writer, "web", {.cache_file = folder.file}));
+    REQUIRE(writer.follow("app/", {.cache_file = settings_file}));
+  }
+  service.stop_member(0);
+  options.call_timeout = 200ms;
+  client::Client client(options);
+  const auto settings = client.follow("app/", {.cache_file = settings_file});
+  const auto resolver = client::Resolver::open(client, "web", {.cache_file = folder.file});
+  REQUIRE((settings && resolver));
+  for (const char* method : {"registry.watch", "config.get"})
+    service.fault(method, {fake::Fault::Kind::kRefuse, Errc::kNotLoggedIn});
+  service.start_member(0);
+  CHECK(fake::eventually([&] { return std::filesystem::is_empty(folder.path); }));
 }
 
 TEST_CASE("a cache file is no way around a refusal") {

@@ -163,6 +163,7 @@ struct Handle {
   std::optional<LeaderWatch> observer;
   std::optional<Settings> settings;
   std::optional<Registration> registration;
+  Instance instance;  ///< of the registration, because update() replaces all properties
   std::optional<Resolver> resolver;
   std::atomic<bool> is_released = false;
 };
@@ -192,34 +193,22 @@ class Adapter {
  private:
   Json run(const std::string& op, const Json& request) {
     using Operation = Json (Adapter::*)(const Json&);
-    static const std::map<std::string, Operation> operations = {{"connect", &Adapter::connect},
-                                                                {"close", &Adapter::close},
-                                                                {"release", &Adapter::release},
-                                                                {"get", &Adapter::get},
-                                                                {"list", &Adapter::list},
-                                                                {"put", &Adapter::put},
-                                                                {"delete", &Adapter::remove},
-                                                                {"transact", &Adapter::transact},
-                                                                {"watch", &Adapter::watch},
-                                                                {"follow", &Adapter::follow},
-                                                                {"snapshot", &Adapter::snapshot},
-                                                                {"setting", &Adapter::setting},
-                                                                {"lead", &Adapter::lead},
-                                                                {"run_once", &Adapter::run_once},
-                                                                {"finish", &Adapter::finish_work},
-                                                                {"drain", &Adapter::drain},
-                                                                {"cancel", &Adapter::cancel},
-                                                                {"contend", &Adapter::contend},
-                                                                {"cycles", &Adapter::cycles},
-                                                                {"is_safe", &Adapter::is_safe},
-                                                                {"proclaim", &Adapter::proclaim},
-                                                                {"leader", &Adapter::leader},
-                                                                {"observe", &Adapter::observe},
-                                                                {"register", &Adapter::register_instance},
-                                                                {"set_health", &Adapter::set_health},
-                                                                {"resolver", &Adapter::resolver},
-                                                                {"is_stale", &Adapter::is_stale},
-                                                                {"pick", &Adapter::pick}};
+    static const std::map<std::string, Operation> operations = {
+        {"connect", &Adapter::connect},    {"close", &Adapter::close},
+        {"release", &Adapter::release},    {"get", &Adapter::get},
+        {"list", &Adapter::list},          {"put", &Adapter::put},
+        {"delete", &Adapter::remove},      {"transact", &Adapter::transact},
+        {"watch", &Adapter::watch},        {"follow", &Adapter::follow},
+        {"snapshot", &Adapter::snapshot},  {"setting", &Adapter::setting},
+        {"lead", &Adapter::lead},          {"run_once", &Adapter::run_once},
+        {"finish", &Adapter::finish_work}, {"drain", &Adapter::drain},
+        {"cancel", &Adapter::cancel},      {"contend", &Adapter::contend},
+        {"cycles", &Adapter::cycles},      {"is_safe", &Adapter::is_safe},
+        {"proclaim", &Adapter::proclaim},  {"leader", &Adapter::leader},
+        {"observe", &Adapter::observe},    {"register", &Adapter::register_instance},
+        {"update", &Adapter::update},      {"set_health", &Adapter::set_health},
+        {"resolver", &Adapter::resolver},  {"is_stale", &Adapter::is_stale},
+        {"pick", &Adapter::pick}};
     return (this->*operations.at(op))(request);
   }
 
@@ -504,12 +493,26 @@ class Adapter {
   Json register_instance(const Json& request) {
     Instance instance{request.at("instance"), request.at("address"), request.at("port")};
     instance.weight = request.value("weight", instance.weight);
+    instance.zone = request.value("zone", "");
     if (request.contains("check_ms"))
       instance.check = {.kind = HealthCheck::Kind::kTtl, .interval = duration_field(request, "check_ms")};
     const RegisterOptions options{.ttl = duration_field(request, "ttl_ms"),
+                                  .outlast_outages = request.value("outlast_outages", false),
                                   .shared = request.value("shared", false)};
-    open(request)->registration =
-        client()->register_instance(request.at("service"), instance, options).value();
+    const auto handle = open(request);
+    handle->instance = instance;
+    handle->registration = client()->register_instance(request.at("service"), instance, options).value();
+    return {};
+  }
+
+  Json update(const Json& request) {
+    const auto handle = find(request);
+    Instance instance = handle->instance;
+    instance.weight = request.value("weight", instance.weight);
+    instance.metadata = request.value("metadata", instance.metadata);
+    const Result<void> done = handle->registration.value().update(instance);
+    if (done || done.error().code == Errc::kUnknown) handle->instance = instance;
+    check(done);
     return {};
   }
 
@@ -529,6 +532,7 @@ class Adapter {
   Json resolver(const Json& request) {
     ResolverOptions options{.cache_file = request.value("cache_file", "")};
     options.filter.tags = request.value("tags", options.filter.tags);
+    options.filter.near = request.value("near", "");
     if (request.value("listen", false)) {
       options.on_instances = [id = request.at("id").get<int>()](const std::vector<Instance>& instances) {
         Json ids = Json::array();
@@ -541,8 +545,10 @@ class Adapter {
   }
 
   Json is_stale(const Json& request) {
-    const milliseconds age = find(request)->resolver.value().resolution().age;
-    return {{"stale", age.count() > 0}, {"age_ms", age.count()}};
+    const Resolution resolution = find(request)->resolver.value().resolution();
+    return {{"stale", resolution.age.count() > 0},
+            {"age_ms", resolution.age.count()},
+            {"last_known", resolution.basis == Resolution::Basis::kLeasesLost}};
   }
 
   Json pick(const Json& request) {
