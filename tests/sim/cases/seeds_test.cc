@@ -29,8 +29,10 @@ TEST_CASE("no seed breaks a promise") {
     const auto figure = static_cast<Figure>(i);
     INFO("figure " << name_of(figure));
     // A lone copy needs a cluster that grew from one member. The records of most runs are forgotten before
-    // they expire.
-    const std::uint64_t least = figure == Figure::kLoneCopy || figure == Figure::kRunRepeated ? 1 : 10;
+    // they expire. Most services have used an address before its instance is lost.
+    const bool is_rare =
+        figure == Figure::kLoneCopy || figure == Figure::kRunRepeated || figure == Figure::kLastKnownTaken;
+    const std::uint64_t least = is_rare ? 1 : 10;
     CHECK(figures[i] >= kSeeds / 600 * least);
   }
 }
