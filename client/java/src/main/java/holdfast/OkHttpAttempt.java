@@ -7,11 +7,17 @@ import java.io.InterruptedIOException;
 import java.net.ProtocolException;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.net.ssl.SSLException;
+import okhttp3.Connection;
 import okhttp3.HttpUrl;
 import okhttp3.Interceptor.Chain;
+import okhttp3.Protocol;
 import okhttp3.Request;
 import okhttp3.Response;
 
@@ -29,8 +35,13 @@ final class OkHttpAttempt {
     private static final Set<String> IDEMPOTENT_METHODS = Set.of("GET", "HEAD", "OPTIONS");
     /** OkHttp neither follows nor caches a response with this status. */
     private static final int FINAL_STATUS = 599;
+    /** Bypasses OkHttp's cache, which would keep a separate entry for each instance. It is not sent. */
+    private static final String NO_CACHE = "no-cache, no-store";
+    /** OkHttp does not report whether a connection comes from the pool. */
+    private static final Set<Connection> USED_CONNECTIONS =
+            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
-    private enum Retry { NEVER, WITHIN_BUDGET, ALWAYS }
+    private enum Retry { NEVER, WITHIN_BUDGET, ALWAYS, SAME_INSTANCE }
 
     /** OkHttp never repeats a request after a ProtocolException. */
     private static final class FinalError extends ProtocolException {
@@ -50,6 +61,7 @@ final class OkHttpAttempt {
     /** The error that occurred after the request may have been sent, or null. */
     private IOException networkError;
     private boolean hasInvalidBody;
+    private boolean usesIdleConnection;
     private Retry retry = Retry.NEVER;
 
     OkHttpAttempt(Chain chain, Request request, Router router, Instance instance, Deadline deadline) {
@@ -60,8 +72,10 @@ final class OkHttpAttempt {
         this.deadline = deadline;
     }
 
-    Response run(HttpUrl internal) throws IOException {
-        Request.Builder routed = request.newBuilder().url(internal).tag(OkHttpAttempt.class, this);
+    /** Without {@code mayResend}, a closed idle connection or a refused stream counts as a failure. */
+    Response run(HttpUrl internal, boolean mayResend) throws IOException {
+        Request.Builder routed = request.newBuilder().url(internal).tag(OkHttpAttempt.class, this)
+                .addHeader("Cache-Control", NO_CACHE);
         if (request.header("Host") == null) {
             HttpUrl url = request.url();
             boolean hasPort = url.port() != HttpUrl.defaultPort(url.scheme());
@@ -71,11 +85,11 @@ final class OkHttpAttempt {
         try {
             response = chain.proceed(routed.build());
         } catch (IOException e) {
-            throw failed(e);
+            throw failed(e, mayResend);
         }
         Response.Builder restored = response.newBuilder().request(request);
         if (response.networkResponse() == null) {
-            return restored.build(); // The response comes from the cache.
+            return restored.build(); // No instance was called, for example because of only-if-cached.
         }
         int code = response.code() == FINAL_STATUS && status != 0 ? status : response.code();
         if (code != response.code()) {
@@ -89,6 +103,11 @@ final class OkHttpAttempt {
             restored.body(OkHttpBodies.observe(response.body(), this::bodyEnded));
         }
         return restored.build();
+    }
+
+    /** Returns whether {@link #run} has failed only because of its connection, and should be repeated. */
+    boolean needsResend() {
+        return retry == Retry.SAME_INSTANCE;
     }
 
     /** Returns whether the request may be repeated after {@link #run} has failed. */
@@ -109,11 +128,17 @@ final class OkHttpAttempt {
     }
 
     private Response exchange(Chain network, Request sent) throws IOException {
-        Request observed = sent.body() == null ? sent : sent.newBuilder()
-                .method(sent.method(), OkHttpBodies.observe(sent.body(), () -> hasInvalidBody = true))
-                .build();
+        Connection connection = network.connection();
+        usesIdleConnection = connection.protocol() == Protocol.HTTP_1_1 && !USED_CONNECTIONS.add(connection);
+        Request.Builder observed = sent.newBuilder().removeHeader("Cache-Control");
+        List<String> directives = new ArrayList<>(sent.headers("Cache-Control"));
+        directives.remove(NO_CACHE);
+        directives.forEach(value -> observed.addHeader("Cache-Control", value));
+        if (sent.body() != null) {
+            observed.method(sent.method(), OkHttpBodies.observe(sent.body(), () -> hasInvalidBody = true));
+        }
         try {
-            Response response = network.proceed(observed);
+            Response response = network.proceed(observed.build());
             status = response.code();
             boolean hasFollowUp =
                     status == 408 || status == 503 || OkHttpInterceptor.REDIRECTS.contains(status);
@@ -125,7 +150,7 @@ final class OkHttpAttempt {
     }
 
     /** Records the outcome, decides on a retry, and returns the error for the application. */
-    private IOException failed(IOException reported) {
+    private IOException failed(IOException reported, boolean mayResend) {
         IOException error = networkError != null ? networkError : reported;
         boolean hasGivenUp = chain.call().isCanceled() || Thread.currentThread().isInterrupted()
                 || error instanceof InterruptedIOException && !(error instanceof SocketTimeoutException);
@@ -134,21 +159,36 @@ final class OkHttpAttempt {
             retry = hasGivenUp || status != 0 ? Retry.NEVER : Retry.ALWAYS;
             return unreachable.reason();
         }
+        boolean isUnprocessed = isUnprocessed(error);
+        boolean isRepeatable = (isUnprocessed || isIdempotent()) && OkHttpBodies.isRepeatable(request.body());
+        boolean wasClosedWhileIdle = usesIdleConnection && !(error instanceof InterruptedIOException)
+                && !(error instanceof ProtocolException);
+        if (mayResend && !hasGivenUp && !hasInvalidBody && status == 0
+                && (isUnprocessed || wasClosedWhileIdle)) {
+            retry = isRepeatable ? Retry.SAME_INSTANCE : Retry.NEVER;
+            return error;
+        }
         boolean isHandshakeFailure = networkError == null && (error instanceof SSLException
                 || error instanceof SocketException || error instanceof SocketTimeoutException
                 || error instanceof EOFException);
         if (!hasInvalidBody && (networkError != null || isHandshakeFailure || hasGivenUp && status == 0)) {
             record(Outcome.FAILURE);
-            if (!hasGivenUp && status == 0 && (isHandshakeFailure || isRepeatable())) {
+            if (!hasGivenUp && status == 0 && (isHandshakeFailure || isRepeatable)) {
                 retry = Retry.WITHIN_BUDGET;
             }
         }
         return error;
     }
 
-    private boolean isRepeatable() {
-        return (IDEMPOTENT_METHODS.contains(request.method()) || request.header("Idempotency-Key") != null)
-                && OkHttpBodies.isRepeatable(request.body());
+    /** Recognizes the HTTP/2 errors by name, because their classes are internal to OkHttp. */
+    private static boolean isUnprocessed(IOException error) {
+        String type = error.getClass().getSimpleName();
+        return type.equals("ConnectionShutdownException")
+                || type.equals("StreamResetException") && error.toString().endsWith("REFUSED_STREAM");
+    }
+
+    private boolean isIdempotent() {
+        return IDEMPOTENT_METHODS.contains(request.method()) || request.header("Idempotency-Key") != null;
     }
 
     /** OkHttp cancels a call at its deadline too. Any other cancellation only closes the body. */

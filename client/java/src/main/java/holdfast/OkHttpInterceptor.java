@@ -2,7 +2,6 @@ package holdfast;
 
 import java.io.IOException;
 import java.net.ProtocolException;
-import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -16,6 +15,8 @@ import okhttp3.Response;
 final class OkHttpInterceptor implements Interceptor {
     static final Set<Integer> REDIRECTS = Set.of(300, 301, 302, 303, 307, 308);
     private static final int MAX_ATTEMPTS = 3;
+    /** Limits the resends of a request to the same instance. Each pooled connection allows one more. */
+    private static final int MAX_RESENDS = 10;
     private static final int MAX_REDIRECTS = 20;
 
     private final OkHttpTransport transport;
@@ -55,19 +56,25 @@ final class OkHttpInterceptor implements Interceptor {
         router.countRequest();
         List<Instance> tried = new ArrayList<>();
         IOException error = null;
+        int resendsLeft = MAX_RESENDS + settings.connectionPool().connectionCount();
+        Instance resendTo = null;
         while (!chain.call().isCanceled()) {
-            Instance instance = router.pick(tried).orElse(null);
+            Instance instance = resendTo != null ? resendTo : router.pick(tried).orElse(null);
             if (instance == null) {
-                throw error != null ? error
-                        : new UnknownHostException("service " + service + " has no available instance");
+                throw error != null ? error : transport.noInstance(service);
             }
-            tried.add(instance);
             var attempt = new OkHttpAttempt(chain, request, router, instance, deadline);
             try {
-                return attempt.run(connector.urlFor(request.url(), service, instance));
+                return attempt.run(connector.urlFor(request.url(), service, instance), resendsLeft > 0);
             } catch (IOException e) {
-                if (tried.size() == MAX_ATTEMPTS || !attempt.takeRetry()) {
-                    throw e;
+                resendTo = attempt.needsResend() ? instance : null;
+                if (resendTo != null) {
+                    resendsLeft--;
+                } else {
+                    tried.add(instance);
+                    if (tried.size() == MAX_ATTEMPTS || !attempt.takeRetry()) {
+                        throw e;
+                    }
                 }
                 error = e;
             }

@@ -3,6 +3,8 @@ package holdfast;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.UnknownHostException;
+import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -22,28 +24,46 @@ public final class OkHttpTransport {
     private final HoldfastClient client;
     private final Function<String, ResolverOptions> options;
     private final boolean requiresServiceName;
+    /** The exact names of services, by their lower-case form. */
+    private final Map<String, String> names;
     private final Map<String, CompletableFuture<Resolver>> resolvers = new ConcurrentHashMap<>();
 
     private OkHttpTransport(HoldfastClient client, Function<String, ResolverOptions> options,
-            boolean requiresServiceName) {
+            boolean requiresServiceName, Map<String, String> names) {
         this.client = Objects.requireNonNull(client, "client");
         this.options = Objects.requireNonNull(options, "options");
         this.requiresServiceName = requiresServiceName;
+        this.names = names;
     }
 
     /** Returns a transport that opens a service's resolver at its first request, until the client closes. */
     public static OkHttpTransport of(HoldfastClient client) {
-        return new OkHttpTransport(client, service -> ResolverOptions.defaults(), false);
+        return new OkHttpTransport(client, service -> ResolverOptions.defaults(), false, Map.of());
     }
 
     /** Sets the options of each service's resolver, such as the zone or a cache file for that service. */
     public OkHttpTransport resolverOptions(Function<String, ResolverOptions> byService) {
-        return new OkHttpTransport(client, byService, requiresServiceName);
+        return new OkHttpTransport(client, byService, requiresServiceName, names);
     }
 
     /** Accepts only a certificate for the service's name, and not for the instance's address. */
     public OkHttpTransport requireServiceName() {
-        return new OkHttpTransport(client, options, true);
+        return new OkHttpTransport(client, options, true, names);
+    }
+
+    /**
+     * Adds services whose names contain capital letters, because OkHttp converts hosts to lower case.
+     *
+     * @throws IllegalArgumentException if two names differ only in case
+     */
+    public OkHttpTransport serviceNames(String... services) {
+        Map<String, String> all = new HashMap<>(names);
+        for (String service : services) {
+            String other = all.put(service.toLowerCase(Locale.ROOT), service);
+            Arguments.require(other == null || other.equals(service), "the services " + other + " and "
+                    + service + " have the same host name; use a separate transport for each");
+        }
+        return new OkHttpTransport(client, options, requiresServiceName, all);
     }
 
     /**
@@ -60,8 +80,16 @@ public final class OkHttpTransport {
         return builder.addInterceptor(new OkHttpInterceptor(this, connector, settings));
     }
 
+    UnknownHostException noInstance(String lowerCaseName) {
+        String hint = names.containsKey(lowerCaseName) ? ""
+                : "; if its name contains capital letters, pass the name to OkHttpTransport.serviceNames";
+        return new UnknownHostException("service " + names.getOrDefault(lowerCaseName, lowerCaseName)
+                + " has no available instance" + hint);
+    }
+
     /** Waits for the resolver to start. If the start fails, the next request starts another resolver. */
-    Router router(String service, okhttp3.Call call) throws IOException {
+    Router router(String lowerCaseName, okhttp3.Call call) throws IOException {
+        String service = names.getOrDefault(lowerCaseName, lowerCaseName);
         CompletableFuture<Resolver> resolver = resolvers.get(service);
         try {
             if (resolver == null || resolver.isCompletedExceptionally()) {

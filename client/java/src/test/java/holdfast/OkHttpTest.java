@@ -11,12 +11,22 @@ import java.net.InetAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.security.KeyStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
+import okhttp3.Cache;
+import okhttp3.ConnectionPool;
 import okhttp3.Cookie;
 import okhttp3.CookieJar;
 import okhttp3.HttpUrl;
@@ -25,9 +35,13 @@ import okhttp3.OkHttpClient;
 import okhttp3.Request;
 import okhttp3.RequestBody;
 import okhttp3.Response;
+import okhttp3.internal.http2.ConnectionShutdownException;
+import okhttp3.internal.http2.ErrorCode;
+import okhttp3.internal.http2.StreamResetException;
 import okio.BufferedSink;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -174,6 +188,133 @@ class OkHttpTest extends ServerTestBase {
         assertContains(assertThrows(ConnectException.class, () -> get(http(), url)).getMessage(),
                 "127.0.0.1 port " + closed.address().getPort());
         assertInvalid("already has a Holdfast transport", () -> install(http().newBuilder()));
+    }
+
+    @Test
+    void closedIdleConnectionsAreNotFailuresOfTheInstance() throws Exception {
+        RawServer local = serveNearAndFar();
+        OkHttpClient http = installNear(new OkHttpClient.Builder()
+                .connectionPool(new ConnectionPool(20, 1, TimeUnit.MINUTES)));
+        List<Response> open = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            open.add(http.newCall(new Request.Builder().url(url).build()).execute());
+        }
+        for (Response response : open) {
+            assertEquals("near", response.body().string());
+        }
+        for (Socket socket : local.connections()) {
+            socket.close();
+        }
+        assertEquals(Set.of("near"), responses(http));
+    }
+
+    @Test
+    void aPostIsNotRepeatedWhenAReusedConnectionBreaks() throws Exception {
+        serve(service, "a", (head, socket) -> {
+            if (head.startsWith("POST")) {
+                socket.close();
+            } else {
+                reply(socket, 200, "", "");
+            }
+        });
+        OkHttpClient http = http();
+        get(http, url);
+        assertThrows(IOException.class, () -> post(http));
+        assertEquals(2, received.size());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anUnprocessedPostIsRepeatedWithinALimit(boolean isShutdown) throws Exception {
+        serveNearAndFar();
+        IOException error = isShutdown ? new ConnectionShutdownException()
+                : new StreamResetException(ErrorCode.REFUSED_STREAM);
+        var refusals = new AtomicInteger(5);
+        OkHttpClient http = installNear(new OkHttpClient.Builder().addNetworkInterceptor(chain -> {
+            if (refusals.getAndDecrement() > 0) {
+                throw error;
+            }
+            return chain.proceed(chain.request());
+        }));
+        assertEquals("near near", post(http) + " " + post(http));
+        refusals.set(20);
+        assertEquals(error, assertThrows(IOException.class, () -> post(http)));
+        assertEquals(2, received.size());
+    }
+
+    @Test
+    void aCertificateMatchesAnAbbreviatedIpv6Address(@TempDir Path directory) throws Exception {
+        Programs.run(directory, Path.of(System.getProperty("java.home"), "bin", "keytool").toString(),
+                "-genkeypair", "-keyalg", "EC", "-dname", "O=test", "-ext", "san=ip:::1",
+                "-keystore", "keys.p12", "-storepass", "secret");
+        var store = KeyStore.getInstance(directory.resolve("keys.p12").toFile(), "secret".toCharArray());
+        var keys = KeyManagerFactory.getInstance("PKIX");
+        keys.init(store, "secret".toCharArray());
+        var trust = TrustManagerFactory.getInstance("PKIX");
+        trust.init(store);
+        var context = SSLContext.getInstance("TLS");
+        context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+        var instance = new RawServer(socket -> {
+            Socket secured = context.getSocketFactory().createSocket(socket, null, true);
+            RawServer.readThrough(secured, "\r\n\r\n");
+            reply(secured, 200, "", "verified");
+        });
+        servers.add(instance);
+        client.register(name + "six", Instance.of("a", "::1", instance.address().getPort()));
+        OkHttpClient http = install(new OkHttpClient.Builder()
+                .dns(host -> List.of(instance.address().getAddress())) // The test does not need IPv6.
+                .sslSocketFactory(context.getSocketFactory(),
+                        (X509TrustManager) trust.getTrustManagers()[0]));
+        assertEquals("verified", get(http, "https://" + name + "six.service.holdfast/"));
+    }
+
+    @Test
+    void onlyOtherHostsUseTheCache(@TempDir Path directory) throws Exception {
+        RawServer instance = serve(service, "a",
+                (head, socket) -> reply(socket, 200, "Cache-Control: max-age=600\r\n", "" + received.size()));
+        try (var cache = new Cache(directory.toFile(), 1 << 20)) {
+            OkHttpClient http = install(new OkHttpClient.Builder().cache(cache));
+            assertEquals("1 2", get(http, url) + " " + get(http, url));
+            assertTrue(!received.get(0).contains("Cache-Control"), received.get(0));
+            String direct = "http://127.0.0.1:" + instance.address().getPort();
+            assertEquals("3 3", get(http, direct) + " " + get(http, direct));
+            http.newCall(new Request.Builder().url(url).header("Cache-Control", "max-age=7").build())
+                    .execute().close();
+            assertContains(received.get(3), "Cache-Control: max-age=7\r\n");
+        }
+    }
+
+    @Test
+    void aServiceWithCapitalLettersMustBeNamed() throws Exception {
+        String exact = name + "Pay";
+        String target = "http://" + exact + ".service.holdfast/";
+        serve(exact, "a", (head, socket) -> reply(socket, 200, "", "a"));
+        assertContains(assertThrows(UnknownHostException.class, () -> get(http(), target)).getMessage(),
+                "OkHttpTransport.serviceNames");
+        OkHttpTransport transport = OkHttpTransport.of(client).serviceNames(exact);
+        assertEquals("a", get(transport.install(new OkHttpClient.Builder()).build(), target));
+        assertInvalid("the same host name", () -> transport.serviceNames(name + "PAY"));
+    }
+
+    /** Returns the near instance. */
+    private RawServer serveNearAndFar() throws Exception {
+        for (String zone : List.of("near", "far")) {
+            RawServer instance = listen((head, socket) -> reply(socket, 200, "", zone));
+            int port = instance.address().getPort();
+            client.register(service, Instance.of(zone, "127.0.0.1", port).withZone(zone));
+        }
+        return servers.get(0);
+    }
+
+    private OkHttpClient installNear(OkHttpClient.Builder builder) {
+        return OkHttpTransport.of(client).resolverOptions(any -> ResolverOptions.defaults().near("near"))
+                .install(builder).build();
+    }
+
+    private String post(OkHttpClient http) throws IOException {
+        try (Response response = http.newCall(new Request.Builder().url(url).post(EMPTY).build()).execute()) {
+            return response.body().string();
+        }
     }
 
     private OkHttpClient http() {
