@@ -16,6 +16,8 @@ import { ignore, settles } from "./waiting.js";
 export interface FetchOptions {
   /** The caller's zone. Instances in the nearest zone receive the requests. */
   near?: string | undefined;
+  /** The names of the services that contain capital letters, which a URL converts to lower case. */
+  services?: readonly string[] | undefined;
   /** Returns further options for the resolver of a service, such as `tags` or `cacheFile`. */
   resolverOptions?: ((service: string) => ResolverOptions) | undefined;
   /** The options of tls.createSecureContext() for HTTPS requests to services, such as `ca`. */
@@ -33,6 +35,7 @@ interface Service extends Destination {
 
 const CHECKS: check.Checks<FetchOptions> = {
   near: check.text,
+  services: check.arrayOf(check.nonEmptyText),
   resolverOptions: check.callback,
   secureContext: check.expecting("an object", check.isObject),
   requireServiceName: check.flag,
@@ -82,10 +85,17 @@ class Router {
   readonly #options: FetchOptions;
   readonly #secureContext: SecureContext | undefined;
   readonly #services = new Map<string, Service>();
+  /** The option `services`, by lower-case name. */
+  readonly #exactNames = new Map<string, string>();
 
   constructor(openResolver: OpenResolver, options: FetchOptions) {
     this.#openResolver = openResolver;
     this.#options = { ...options };
+    for (const name of new Set(options.services)) {
+      const other = this.#exactNames.get(name.toLowerCase());
+      if (other) throw invalid(`services contains ${other} and ${name}, which a URL cannot distinguish`);
+      this.#exactNames.set(name.toLowerCase(), name);
+    }
     try {
       this.#secureContext = options.secureContext && createSecureContext(options.secureContext);
     } catch (error) {
@@ -103,7 +113,7 @@ class Router {
     picker.countRequest();
     for (const tried: string[] = []; ;) {
       const instance = picker.pick(tried);
-      if (!instance) throw new RejectedError("unavailable", `the service ${name} has no available instance`);
+      if (!instance) throw this.#unavailable(name);
       tried.push(instance.id);
       try {
         return await send(outgoing, service, instance, (outcome) => picker.record(instance, outcome));
@@ -116,7 +126,16 @@ class Router {
     }
   }
 
+  #unavailable(name: string): RejectedError {
+    const exactName = this.#exactNames.get(name);
+    const hint = exactName ? ""
+      : "; if its name contains capital letters, list the name in the option services of createFetch()";
+    const message = `the service ${exactName ?? name} has no available instance${hint}`;
+    return new RejectedError("unavailable", message);
+  }
+
   #open(name: string): Service {
+    const exactName = this.#exactNames.get(name) ?? name;
     const { near, resolverOptions, requireServiceName = false } = this.#options;
     const service = {
       name: `${name}.service.holdfast`,
@@ -125,7 +144,7 @@ class Router {
       // Node does not verify the certificate of a resumed session.
       httpsAgent: new https.Agent(
         { ...AGENT_OPTIONS, secureContext: this.#secureContext, maxCachedSessions: 0 }),
-      resolver: this.#openResolver(name, { near, ...resolverOptions?.(name) }),
+      resolver: this.#openResolver(exactName, { near, ...resolverOptions?.(exactName) }),
     };
     this.#services.set(name, service);
     service.resolver.catch(() => this.#services.delete(name));

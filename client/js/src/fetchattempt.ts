@@ -15,6 +15,7 @@ const SILENCE_TIMEOUT_MS = 300_000;
 const UNSUPPORTED_HEADERS = ["expect", "keep-alive", "transfer-encoding", "upgrade"];
 /** No instance causes these errors. */
 const LOCAL_ERRORS = ["EMFILE", "ENFILE"];
+const CLOSED_ERRORS = ["ECONNRESET", "EPIPE"];
 
 /** The application's request, or the request that follows a redirect. */
 export interface Outgoing {
@@ -44,13 +45,25 @@ export class AttemptFailure extends Error {
 }
 
 /** Resolves when the response header has arrived. Calls `record` at most once, possibly later. */
-export function send(outgoing: Outgoing, destination: Destination, instance: Target,
+export async function send(outgoing: Outgoing, destination: Destination, instance: Target,
   record: (outcome: Outcome) => void): Promise<Response> {
+  // The connection references this promise. A Response in the promise could not be garbage collected.
+  const message = await receiveHeader(outgoing, destination, instance, record);
+  try {
+    return toResponse(message, outgoing, record);
+  } catch (error) {
+    record("failure");
+    message.destroy();
+    throw error;
+  }
+}
+
+function receiveHeader(outgoing: Outgoing, destination: Destination, instance: Target,
+  record: (outcome: Outcome) => void): Promise<http.IncomingMessage> {
   return new Promise((resolve, reject) => {
     const { body } = outgoing;
     const request = open(outgoing, destination, instance);
     let stage: Stage = "connecting";
-    let hasResponse = false;
     let isSettled = false;
     const fail = (error: unknown, outcome?: Outcome): void => {
       if (!isSettled && outcome) record(outcome);
@@ -60,9 +73,16 @@ export function send(outgoing: Outgoing, destination: Destination, instance: Tar
       request.destroy();
     };
     const failInStage = (error: NodeJS.ErrnoException): void => {
-      if (hasResponse) return; // The response's body reports the error.
-      if (LOCAL_ERRORS.includes(error.code ?? "")) fail(error);
-      else fail(new AttemptFailure(stage, error), stage === "connecting" ? "unreachable" : "failure");
+      if (isSettled) return; // After the response header, the body reports the error.
+      if (LOCAL_ERRORS.includes(error.code ?? "")) {
+        fail(error);
+      } else if (request.reusedSocket && CLOSED_ERRORS.includes(error.code ?? "")) {
+        // A healthy server may close its idle connections, so the next attempt needs a new connection.
+        closeIdleConnections(destination);
+        fail(new AttemptFailure(stage, error));
+      } else {
+        fail(new AttemptFailure(stage, error), stage === "connecting" ? "unreachable" : "failure");
+      }
     };
     const cancelTimer = after(CONNECT_TIMEOUT_MS, () => failInStage(new Error("connecting timed out")));
     const unlink = onAbort(outgoing.request.signal, () => fail(outgoing.request.signal.reason, "failure"));
@@ -84,17 +104,17 @@ export function send(outgoing: Outgoing, destination: Destination, instance: Tar
       else socket.once("connect", () => stage = "handshake").once("secureConnect", connected);
     });
     request.on("response", (message) => {
-      hasResponse = isSettled = true;
+      isSettled = true;
       stopWaiting();
-      try {
-        resolve(toResponse(message, outgoing, record));
-      } catch (error) {
-        record("failure");
-        fail(error);
-      }
+      resolve(message);
     });
     if (!body || Buffer.isBuffer(body)) request.end(body ?? undefined);
   });
+}
+
+function closeIdleConnections({ httpAgent, httpsAgent }: Destination): void {
+  const sockets = [httpAgent, httpsAgent].flatMap((agent) => Object.values(agent.freeSockets).flat());
+  for (const socket of sockets) socket?.destroy();
 }
 
 function open(outgoing: Outgoing, destination: Destination, { address, port }: Target): http.ClientRequest {

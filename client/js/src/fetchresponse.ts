@@ -1,6 +1,6 @@
 // Converts a response of node:http to the Response that fetch() would return.
 import type { IncomingMessage } from "node:http";
-import { pipeline, type Readable, type Transform } from "node:stream";
+import { pipeline, Readable } from "node:stream";
 import * as zlib from "node:zlib";
 
 import type { Outcome } from "./picker.js";
@@ -12,13 +12,19 @@ const BUFFER_BYTES = 64 * 1024;
 const MAX_ENCODINGS = 5;
 
 // Like fetch(), the decoders accept a body that is empty or lacks its trailer.
-const gunzip = (): Transform => zlib.createUnzip({ finishFlush: zlib.constants.Z_SYNC_FLUSH });
-const DECODERS = new Map([
+const ZLIB_OPTIONS = { finishFlush: zlib.constants.Z_SYNC_FLUSH };
+const BROTLI_OPTIONS = { finishFlush: zlib.constants.BROTLI_OPERATION_FLUSH };
+const gunzip = (source: Readable): Readable => pipeline(source, zlib.createUnzip(ZLIB_OPTIONS), ignore);
+const DECODERS = new Map<string, (source: Readable) => Readable>([
   ["gzip", gunzip],
   ["x-gzip", gunzip],
-  ["deflate", gunzip],
-  ["br", () => zlib.createBrotliDecompress({ finishFlush: zlib.constants.BROTLI_OPERATION_FLUSH })],
+  ["deflate", (source) => Readable.from(inflate(source), { objectMode: false })],
+  ["br", (source) => pipeline(source, zlib.createBrotliDecompress(BROTLI_OPTIONS), ignore)],
 ]);
+
+const droppedBodies = new FinalizationRegistry<ReadableStreamDefaultReader<Uint8Array>>((reader) => {
+  reader.cancel().catch(ignore);
+});
 
 /** Calls `record` once: immediately for a server error, and otherwise when the body ends. */
 export function toResponse(message: IncomingMessage,
@@ -32,7 +38,7 @@ export function toResponse(message: IncomingMessage,
   }
   let body = null;
   if (method === "HEAD" || STATUSES_WITHOUT_BODY.includes(status)) message.on("error", ignore).resume();
-  else body = toStream(message, decode(message), request, status >= 500 ? ignore : record);
+  else body = collectable(toStream(message, decode(message), request, status >= 500 ? ignore : record));
   if (status >= 500 || !body) record(status >= 500 ? "failure" : "success");
   // The constructor rejects some status lines that fetch() accepts.
   return withProperties(new Response(body, { status: Math.min(status, 599), headers }),
@@ -55,7 +61,41 @@ function decode(message: IncomingMessage): Readable {
   if (encodings.length > MAX_ENCODINGS) throw new Error("the response has too many content encodings");
   const decoders = encodings.flatMap((encoding) => DECODERS.get(encoding.trim()) ?? []);
   if (decoders.length < encodings.length) return message;
-  return decoders.reduce<Readable>((source, create) => pipeline(source, create(), ignore), message);
+  return decoders.reduce<Readable>((source, decoder) => decoder(source), message);
+}
+
+/** Some servers omit the zlib header, whose first byte contains the compression method 8. */
+async function* inflate(source: Readable): AsyncGenerator<Buffer> {
+  const chunks = source[Symbol.asyncIterator]() as AsyncIterableIterator<Buffer, undefined>;
+  const { value: first } = await chunks.next();
+  if (!first) return;
+  const hasHeader = (first.readUInt8() & 0x0f) === 8;
+  const decoder = hasHeader ? zlib.createInflate(ZLIB_OPTIONS) : zlib.createInflateRaw(ZLIB_OPTIONS);
+  decoder.write(first);
+  yield* pipeline(chunks, decoder, ignore);
+}
+
+/**
+ * Returns a stream that the connection references only during a read. If the application drops that stream,
+ * the garbage collector cancels `body`, which closes the connection.
+ */
+function collectable(body: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
+  const reader = body.getReader();
+  const stream = new ReadableStream({
+    type: "bytes",
+    async pull(controller) {
+      const { done, value } = await reader.read();
+      if (done) {
+        controller.close();
+        (controller.byobRequest as { respond(bytes: number): void } | null | undefined)?.respond(0);
+      } else {
+        controller.enqueue(value);
+      }
+    },
+    cancel: () => reader.cancel(),
+  });
+  droppedBodies.register(stream, reader);
+  return stream;
 }
 
 function toStream(message: IncomingMessage, source: Readable, request: Request,
@@ -71,8 +111,7 @@ function toStream(message: IncomingMessage, source: Readable, request: Request,
     source.destroy();
     message.destroy(); // The connection of a complete message stays in the pool.
   };
-  return new ReadableStream({
-    type: "bytes",
+  return new ReadableStream<Uint8Array>({
     start(controller) {
       const fail = (outcome: Outcome, error: unknown): void => finish(outcome, () => controller.error(error));
       const broken = (outcome: Outcome, cause: Error): void =>
@@ -81,13 +120,10 @@ function toStream(message: IncomingMessage, source: Readable, request: Request,
       const timedOut = (): Outcome => source.isPaused() ? "success" : "failure";
       source.on("data", (chunk: Buffer) => {
         if (!isOpen) return;
-        controller.enqueue(new Uint8Array(chunk)); // The stream takes ownership, so it needs a copy.
+        controller.enqueue(new Uint8Array(chunk)); // A byte stream takes ownership, so it needs a copy.
         if ((controller.desiredSize ?? 0) <= 0) source.pause();
       });
-      source.on("end", () => finish("success", () => {
-        controller.close();
-        (controller.byobRequest as { respond(bytes: number): void } | null | undefined)?.respond(0);
-      }));
+      source.on("end", () => finish("success", () => controller.close()));
       source.on("error", (error) => broken("failure", error));
       message.on("timeout", () => broken(timedOut(), new Error("the response timed out")));
       unlink = onAbort(request.signal, () => {
@@ -97,5 +133,5 @@ function toStream(message: IncomingMessage, source: Readable, request: Request,
     },
     pull() { source.resume(); },
     cancel() { finish("success"); },
-  }, { highWaterMark: BUFFER_BYTES });
+  }, { highWaterMark: BUFFER_BYTES, size: (chunk) => chunk?.length ?? 0 });
 }

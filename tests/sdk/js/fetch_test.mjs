@@ -7,16 +7,21 @@ import { createServer } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
+import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from "node:zlib";
 import { describeWithMember, LONG_TTL_MS, run, serve, temporaryDirectory, until } from "./fixtures.mjs";
 
 const LARGE = "0123456789".repeat(100_000);
 const ENCODED = {
   gzip: gzipSync(LARGE), deflate: deflateSync(LARGE), br: brotliCompressSync("small"),
   "deflate,gzip": gzipSync(deflateSync("twice")), unknown: "plain", "x-gzip": "damaged",
+  raw: deflateRawSync(LARGE), empty: "", damaged: "\u0007damaged",
 };
+
+setFlagsFromString("--expose-gc");
+const collectGarbage = runInNewContext("gc");
 
 function streamed(...chunks) {
   const pull = (controller) => {
@@ -36,6 +41,7 @@ async function respond(request, response) {
   if (action === "status") response.writeHead(Number(argument), Object.fromEntries(searchParams)).end();
   else if (action === "loop") response.writeHead(302, { location: "/loop" }).end();
   else if (action === "encoded") response.setHeader("content-encoding", argument).end(ENCODED[argument]);
+  else if (action === "deflate") response.setHeader("content-encoding", action).end(ENCODED[argument]);
   else if (action === "cut") response.write("part", () => response.destroy());
   else if (action === "stall") response.write("part");
   else if (action !== "hang") {
@@ -92,6 +98,7 @@ describeWithMember("fetch", (member) => {
       ...["manual", "error"].map((redirect) => ["/status/302?location=/echo", () => ({ redirect })]),
       [`/status/307?location=http://${other}/echo`, post], ["/status/302?location=data:,text"], ["/loop"],
       ...["gzip", "deflate", "br", "unknown", "x-gzip"].map((name) => [`/encoded/${name}`]), ["/cut"],
+      ...["raw", "empty"].map((name) => [`/deflate/${name}`]),
     ];
     const direct = `http://${endpoint}`;
     for (const [path, init = () => undefined] of cases) {
@@ -102,6 +109,20 @@ describeWithMember("fetch", (member) => {
     }
     // The global fetch of Node.js 18 decodes several encodings in the wrong order.
     assert.equal(await (await call(`${origin}/encoded/deflate,gzip`)).text(), "twice");
+    await assert.rejects((await call(`${origin}/deflate/damaged`)).text(), { message: "terminated" });
+  });
+
+  it("reaches a service with capital letters through the option services", async (test) => {
+    const client = member.connect(test);
+    const [address, port] = (await serve(test, respond)).split(":");
+    await client.register("PayGateway", { id: "a", address, port: Number(port), ttlMs: LONG_TTL_MS });
+    const url = "http://PayGateway.service.holdfast/echo";
+    await assert.rejects(client.createFetch()(url), ({ cause }) =>
+      /no available instance.*capital letters.*option services/.test(cause.message));
+    const resolverOptions = (service) => assert.equal(service, "PayGateway");
+    assert.equal((await client.createFetch({ services: ["PayGateway"], resolverOptions })(url)).status, 200);
+    assert.throws(() => client.createFetch({ services: "PayGateway" }), /services must be an array/);
+    assert.throws(() => client.createFetch({ services: ["Pay", "pay"] }), /cannot distinguish/);
   });
 
   it("routes a name in any spelling, and passes other hosts on unchanged", async (test) => {
@@ -164,8 +185,7 @@ describeWithMember("fetch", (member) => {
     const { call, origin } = await publish(test, [await serve(test, respond)]);
     const controller = new AbortController();
     const response = await call(new Request(`${origin}/stall`, { signal: controller.signal }));
-    setFlagsFromString("--expose-gc");
-    runInNewContext("gc")();
+    collectGarbage();
     controller.abort();
     await assert.rejects(response.text(), { name: "AbortError" });
   });
@@ -181,6 +201,54 @@ describeWithMember("fetch", (member) => {
     assert.equal(sockets.size, 1);
     await until(() => [...sockets][0].destroyed, "the connection closes");
   });
+
+  it("garbage collection closes a dropped response, but not a body that is in use", async (test) => {
+    const open = new Set();
+    const { call, origin } = await publish(test, [await serve(test, (request, response) => {
+      open.add(response.on("close", () => open.delete(response)));
+      if (request.url === "/deflate") response.setHeader("content-encoding", "deflate").write(ENCODED.raw);
+      else response.write(request.url === "/large" ? LARGE : "part");
+    })]);
+    const { signal } = new AbortController();
+    const body = await call(origin).then((response) => response.body);
+    const reading = call(origin).then((response) => response.text());
+    for (const path of ["/", "/large", "/deflate"]) await call(origin + path, { signal }).then(() => {});
+    await until(() => collectGarbage() ?? open.size <= 2, "the dropped responses close");
+    for (const response of open) response.end(" and rest");
+    assert.deepEqual([await text(body), await reading], ["part and rest", "part and rest"]);
+  });
+
+  for (const isNoticed of [true, false]) {
+    it(`a GET survives five idle connections closed ${isNoticed ? "with FIN" : "silently"}`, async (test) => {
+      const client = member.connect(test);
+      const service = `my_service${++services}`;
+      const sockets = new Set();
+      let closed = new Set();
+      const add = async (zone) => {
+        const [address, port] = (await serve(test, ({ socket }, response) => {
+          sockets.add(socket);
+          if (closed.has(socket)) socket.resetAndDestroy();
+          else response.end(zone);
+        })).split(":");
+        await client.register(service, { id: zone, address, port: Number(port), zone, ttlMs: LONG_TTL_MS });
+      };
+      // A single instance must respond. With a distant second instance, an exclusion becomes visible.
+      for (const [zone, concurrency] of [["near", 1], ["far", 5]]) {
+        await add(zone);
+        const call = client.createFetch({ near: "near" });
+        const get = (length) => Promise.all(Array.from({ length }, async () =>
+          (await call(`http://${service}.service.holdfast`)).text()));
+        sockets.clear();
+        await get(5);
+        await sleep(0); // The connections return to the pool.
+        assert.equal(sockets.size, 5);
+        closed = new Set(sockets);
+        if (isNoticed) for (const socket of closed) socket.destroy();
+        await get(concurrency);
+        assert.deepEqual(await get(1), ["near"]);
+      }
+    });
+  }
 
   it("SNI is the instance's host name, unless the service's name is required", async (test) => {
     const [cert, key] = ["cert", "key"].map((name) => join(temporaryDirectory(test), name));
