@@ -162,6 +162,15 @@ class Restarts(InFolder):
             self.ok(*line.split())
             self.await_content(content)
 
+    def test_a_last_known_instance_is_dropped_when_another_service_takes_its_address(self):
+        lose_lease = self.start_leased("moved")
+        running = self.follow("{{#service moved}}{{id}}{{/service moved}}.")
+        self.await_content("a.")
+        lose_lease()
+        self.await_message(running, "service moved: the leases of all instances expired")
+        self.start_leased("successor")
+        self.await_content(".")
+
     def test_a_cache_file_is_written_only_when_the_instances_change(self):
         def file_after_a_run():
             self.rendered("{{#service steady}}{{id}}{{/service steady}}")

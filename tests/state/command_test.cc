@@ -100,7 +100,6 @@ std::vector<Operation> one_of_each() {
           lock::Unlock{"deploy", Token(12), true, {"me", "why"}},
           MarkInstance{"web", "web-1", registry::Health::kWarning, "slow", LeaseId(4)},
           ExpireChecks{},
-          ExpireChecks{ClusterTime(5), milliseconds(60'000)},
           lock::Downgrade{"deploy", LeaseId(4), Token(12)},
           RevokeToken{"ana", "0123456789abcdef"},
           ReplacePassword{"ana", "hash", "new hash"},
@@ -153,6 +152,8 @@ TEST_CASE("the fields of a command keep their values and their bytes") {
   const auto detailed = std::get<RegisterInstance>(round_trip(detailed_instance()));
   CHECK(detailed.instance == detailed_instance().instance);
   CHECK((detailed.registered_at == Revision(9) && !detailed.is_without_lease));
+  const auto expiry = std::get<ExpireChecks>(round_trip(ExpireChecks{ClusterTime(5), milliseconds(60)}));
+  CHECK((expiry.outage_end == ClusterTime(5) && expiry.last_known_age == milliseconds(60)));
   const auto mark = std::get<MarkInstance>(round_trip(one_of_each()[25]));
   CHECK((mark.health == registry::Health::kWarning && mark.note == "slow" && mark.lease == LeaseId(4)));
   const auto acquire = std::get<lock::Acquire>(round_trip(full_acquire()));
