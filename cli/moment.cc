@@ -74,7 +74,7 @@ class TimeReader {
   std::string_view rest_;
 };
 
-/// "2 hours ago", "1h 30m", "90s".
+/// "2 hours ago", "1h 30m", "1.5h".
 std::optional<milliseconds> read_age(std::string_view text) {
   TimeReader reader(text);
   milliseconds sum{0};
@@ -82,6 +82,9 @@ std::optional<milliseconds> read_age(std::string_view text) {
   while (true) {
     reader.take_blanks();
     const std::string_view digits = reader.take_all_of(kDigits);
+    const bool has_fraction = !digits.empty() && reader.take('.');
+    std::string fraction(has_fraction ? reader.take_all_of(kDigits) : "0");
+    if (fraction.empty()) return std::nullopt;
     reader.take_blanks();
     const std::string_view word = reader.take_all_of(kUnitLetters);
     if (digits.empty() && (word == "ago" || word.empty()))
@@ -93,7 +96,8 @@ std::optional<milliseconds> read_age(std::string_view text) {
     if (digits.empty() || digits.size() > kMostDigits || unit == std::end(kUnits)) return std::nullopt;
     std::int64_t count = 0;
     std::from_chars(digits.data(), digits.data() + digits.size(), count);
-    sum += count * unit->length;
+    fraction.resize(6, '0');
+    sum += count * unit->length + std::stoi(fraction) * unit->length / 1'000'000;
     has_any = true;
   }
 }
@@ -112,9 +116,10 @@ std::optional<Moment> read_unix_time(std::string_view text) {
   return Moment(seconds(count) + milliseconds(std::stoi(fraction)));
 }
 
-/// "12:00", "12:00:03", "12:00:03.5".
+/// "3:00", "12:00:03", "12:00:03.5".
 std::optional<milliseconds> read_time_of_day(TimeReader& reader) {
-  const auto hour = reader.take_digits(2);
+  auto hour = reader.take_digits(2);
+  if (!hour) hour = reader.take_digits(1);
   const auto minute = reader.take(':') ? reader.take_digits(2) : std::nullopt;
   if (!hour || !minute || *hour > 23 || *minute > 59) return std::nullopt;
   const milliseconds whole = std::chrono::hours(*hour) + std::chrono::minutes(*minute);
@@ -158,17 +163,21 @@ std::optional<std::chrono::sys_days> read_date(TimeReader& reader) {
   return date.ok() ? std::optional(std::chrono::sys_days(date)) : std::nullopt;
 }
 
-bool is_time_of_day(std::string_view text) { return text.size() > 2 && text[2] == ':'; }
+bool is_time_of_day(std::string_view text) { return text.find(':') <= 2; }
 
-/// Reads a date, a time, or both. A time without a date is `days_ahead` days from today.
+/// Reads a date, a time, or both. The date can be "today" or "yesterday". A time without a date is
+/// `days_ahead` days from today.
 std::optional<Moment> read_calendar(std::string_view text, Moment now, const LocalOffset& offset,
                                     int days_ahead) {
   TimeReader reader(text);
-  std::chrono::sys_days day;
+  auto day = std::chrono::floor<std::chrono::days>(now + offset(std::chrono::floor<seconds>(now)));
   milliseconds time{0};
   if (is_time_of_day(text)) {
-    const auto shown_now = now + offset(std::chrono::floor<seconds>(now));
-    day = std::chrono::floor<std::chrono::days>(shown_now) + std::chrono::days(days_ahead);
+    day += std::chrono::days(days_ahead);
+  } else if (const std::string_view word = reader.take_all_of(kUnitLetters); !word.empty()) {
+    if (word != "today" && word != "yesterday") return std::nullopt;
+    if (word == "yesterday") day -= std::chrono::days(1);
+    reader.take_blanks();
   } else {
     const auto date = read_date(reader);
     if (!date) return std::nullopt;
@@ -207,7 +216,7 @@ client::Result<Moment> read_moment(const std::string& read, Moment now, const Lo
   if (!moment) moment = read_calendar(read, now, offset, days_ahead);
   if (!moment) {
     return invalid(
-        "is not a valid time; use a form such as '2 hours ago', 10m, 12:00, '2026-05-01 12:00' or "
+        "is not a valid time; use a form such as '2 hours ago', 10m, 12:00, yesterday, '2026-05-01 12:00' or "
         "2026-05-01T12:00:00Z");
   }
   return *moment;

@@ -21,10 +21,10 @@ using LocalOffset = std::function<std::chrono::seconds(std::chrono::sys_seconds 
 /// As this machine's time zone (TZ) has it.
 std::chrono::seconds local_offset(std::chrono::sys_seconds shown);
 
-/// Reads "2 hours ago", "10m", "12:00", "2026-05-01 12:00", "2026-05-01T12:00:03.5+02:00", "@1767225600" or
-/// "now". Without a zone a time is local. One with seconds and no fraction means the end of that second, so
-/// that it includes what is shown with it.
-/// Errors: kInvalidArgument, the end of a sentence that begins with the text.
+/// Reads "2 hours ago", "1.5h", "3:00", "yesterday 12:00", "2026-05-01 12:00", "2026-05-01T12:00:03.5+02:00",
+/// "@1767225600" or "now". Without a zone a time is local. One with seconds and no fraction means the end of
+/// that second, so that it includes what is shown with it. Errors: kInvalidArgument, the end of a sentence
+/// that begins with the text.
 client::Result<Moment> parse_moment(std::string_view text, Moment now, const LocalOffset& offset);
 
 /// Like parse_moment(), for the start of a period. A time in whole seconds means the start of that second,

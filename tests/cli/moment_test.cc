@@ -42,6 +42,8 @@ TEST_CASE("an age counts back from now") {
                            "1 hour 60 minutes ago", "2hrs"}) {
     CHECK(read(text) == kNow - hours(2));
   }
+  CHECK(read("1.5h") == kNow - minutes(90));
+  CHECK(read("0.25 days ago") == kNow - hours(6));
   CHECK(read("90s") == kNow - seconds(90));
   CHECK(read("1500ms") == kNow - milliseconds(1500));
   CHECK(read("3 days ago") == kNow - hours(72));
@@ -53,6 +55,16 @@ TEST_CASE("a date and time without a zone are local") {
   CHECK(read("2026-05-01T12:00") == kNow - hours(24));
   CHECK(read("2026-05-01") == kToday - hours(26));
   CHECK(read("11:30") == kNow - minutes(30));
+  CHECK(read("3:00") == kNow - hours(9));
+  CHECK(read("2026-05-01 3:00") == kNow - hours(33));
+}
+
+TEST_CASE("today and yesterday are local dates") {
+  CHECK(read("today") == kNow - hours(12));
+  CHECK(read("Yesterday") == kNow - hours(36));
+  CHECK(read("yesterday 3:00") == kNow - hours(33));
+  CHECK(parse_moment("yesterday", kToday - hours(1), two_hours_ahead).value() == kNow - hours(36));
+  CHECK_FALSE(parse_start("today 13:00", kNow, two_hours_ahead).has_value());
 }
 
 TEST_CASE("a zone is heeded, however it is written") {
@@ -96,10 +108,14 @@ TEST_CASE("a period starts in the past, and can cross midnight or end in the fut
 TEST_CASE("what could mean something else is refused") {
   for (const char* text : {"",
                            "ago",
-                           "yesterday",
+                           "tomorrow",
+                           "yesterday 3",
+                           ":30",
+                           "3:0",
                            "10",
                            "10M",
-                           "1.5h",
+                           "1.h",
+                           ".5h",
                            "-1h",
                            "05/01/2026",
                            "1.5.2026",
