@@ -80,7 +80,8 @@ int get(Context& context, const GetArguments& arguments) {
   }
   if (!found) {
     complain("key " + arguments.key + " does not exist" +
-             (options.revision == 0 ? "" : " at revision " + std::to_string(options.revision)));
+             (options.revision == 0 ? "" : " at revision " + std::to_string(options.revision)) +
+             (arguments.key.ends_with('/') ? "; add --prefix to get the keys below it" : ""));
   }
   return found ? kDone : kRefused;
 }

@@ -101,7 +101,12 @@ int put_several(Context& context, const PutArguments& arguments) {
         client::PutStep{at == 0 ? arguments.key : words[at - 1], words[at], arguments.options.lease});
   }
   const auto result = context.connect().transact(transaction);
-  return result ? show_revision(context.output, result->revision) : fail(result.error());
+  if (!result) return fail(result.error());
+  if (context.output.is_terminal()) {
+    complain("wrote " + std::to_string(transaction.then.size()) + " keys, starting with " +
+             exact(arguments.key) + " and " + exact(words[1]) + "; quote a value that contains spaces");
+  }
+  return show_revision(context.output, result->revision);
 }
 
 /// Standard input is a file or a pipe, and not known to be empty.

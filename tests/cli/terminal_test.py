@@ -84,6 +84,13 @@ class Terminal(SingleNode):
             self.assertIn("got-secret", shell.enter("secret"))
         self.assertEqual(self.ok("locks", "job"), {"locks": []})
 
+    def test_put_names_several_keys_only_on_a_terminal_and_get_suggests_a_prefix(self):
+        words = ("put", "unquoted/a", "hello", "big", "world")
+        self.start("holdfast", *words).see("wrote 2 keys, starting with unquoted/a and big; quote")
+        self.assertEqual(self.run_cli(*words, text=True).err, b"")
+        self.assert_refused(self.run_cli("get", "unquoted/", text=True), 1, "add --prefix")
+        self.assertNotIn(b"--prefix", self.run_cli("get", "unquoted/b", text=True).err)
+
     def test_ctrl_c_arrives_once_and_what_a_process_sends_is_passed_on(self):
         program = """if True:
             import signal
