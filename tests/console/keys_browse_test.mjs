@@ -45,7 +45,7 @@ test("every key has a URL, and a command that reads it", async (t) => {
     ["a//b", "a/", "/", "b"],
     ["/lead", "/", "lead"],
     ["end/", "end/", "(key with this name)"],
-    [" a b ", "a b"],
+    [" a b ", "\\x20a b\\x20"],
     ["é\x01", "é\\x01"],
     [bytes("bad\xff/\xfe"), "bad\\xff/", "\\xfe"],
   ];

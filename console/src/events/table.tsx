@@ -114,6 +114,5 @@ function Name({ event, folder }: { event: Event; folder: Bytes }) {
   if (kind !== "key") return link(href(`${kind}s`, event.name), formatName(event.name));
   const name = formatName(fromBytes(toBytes(event.key).subarray(toBytes(folder).length)) || event.key);
   const to = event.type === "keyLockLost" ? undefined : String(event.revision);
-  // A space at either end would be invisible, and the name would look like that of another key.
-  return link(hrefOfKey(event.key, { tab: "history", to }), name.replace(/^ | $/g, "\\x20"));
+  return link(hrefOfKey(event.key, { tab: "history", to }), name);
 }

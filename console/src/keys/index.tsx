@@ -63,7 +63,7 @@ export function KeysView() {
   }
   const parents = selection.folder ? path.slice(0, -1) : path;
   const crumbs = parents.map((parent, i) => ({
-    label: formatKey(parent.slice(parents[i - 1]?.length)).replace(/(?<=.)\/$/, "") || "Keys",
+    label: formatKey(parent.slice(parents[i - 1]?.length).replace(/(?<=.)\/$/s, "")) || "Keys",
     href: folderHref(parent),
   }));
   const subtitle = crumbs.length === 0 && "Browse, edit and roll back your configuration.";

@@ -21,13 +21,19 @@ function escape(value: Bytes, plain: (text: string) => string): string {
   return text;
 }
 
-export function formatName(name: Bytes): string {
-  return escape(name, (text) => text);
+/** For a line of text, and for a name that the user can edit or search for. */
+export function formatLine(line: Bytes): string {
+  return escape(line, (text) => text);
 }
 
-/** Like formatName, but keeps line breaks and tabs. The element needs the class `lines` or `code`. */
+/** Also escapes the white space at either end, which would make the name look like another name. */
+export function formatName(name: Bytes): string {
+  return formatLine(name).replace(/^\s|\s$/g, escapeBytes);
+}
+
+/** Like formatLine, but keeps line breaks and tabs. The element needs the class `lines` or `code`. */
 export function formatText(text: string): string {
-  return text.replaceAll("\r\n", "\n").replace(/[^\n\t]+/g, formatName).trimEnd();
+  return text.replaceAll("\r\n", "\n").replace(/[^\n\t]+/g, formatLine).trimEnd();
 }
 
 const shellEscapes: Record<string, string> = { "\n": "n", "\r": "r", "\t": "t" };
@@ -39,7 +45,7 @@ function escapeForShell(text: string): string {
 /** Quotes for a POSIX shell. Unprintable bytes need the $'...' form of bash and zsh. */
 export function shellQuote(word: Bytes): string {
   if (typeof word === "string" && /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
-  if (typeof word === "string" && formatName(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
+  if (typeof word === "string" && formatLine(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
   return `$'${escape(word, escapeForShell)}'`;
 }
 

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { read, useLive, type Bytes, type Response, type Schemas } from "../api";
 import {
   Button, Card, Command, Empty, Loaded, Meter, Page, SearchBox, Stat,
-  formatName, formatSize, href, navigate, plural, useRoute,
+  formatLine, formatName, formatSize, href, navigate, plural, useRoute,
 } from "../ui";
 import { KINDS, Ranking } from "./ranking";
 import "./usage.css";
@@ -28,7 +28,7 @@ async function readReport(prefix: Bytes, limit: number, signal: AbortSignal): Pr
 }
 
 function PrefixForm({ prefix }: { prefix: Bytes }) {
-  const applied = formatName(prefix);
+  const applied = formatLine(prefix);
   const [text, setText] = useState(applied);
   useEffect(() => setText(applied), [applied]);
   const submit = (event: Event) => {

@@ -1,6 +1,6 @@
 // The largest groups of one kind of data, with links to the views that show them.
 import { can, canPrefix, type Response, type Schemas } from "../api";
-import { Card, Meter, Table, formatCount, formatName, formatSize, href } from "../ui";
+import { Card, Meter, Table, formatCount, formatLine, formatName, formatSize, href } from "../ui";
 
 type Group = Schemas["Cluster.UsageGroup"];
 type Field = keyof Response<"cluster/usage">;
@@ -25,7 +25,7 @@ export const KINDS: UsageKind[] = [
 function viewHref(field: Exclude<Field, "leases" | "runs">, { name, isPrefix }: Group): string | undefined {
   if (isPrefix) {
     if (!canPrefix("read", field, name)) return undefined;
-    if (field !== "keys") return href(field, undefined, { q: formatName(name) });
+    if (field !== "keys") return href(field, undefined, { q: formatLine(name) });
     return formatName(name).endsWith("/") ? href(field, name) : undefined;
   }
   if (!can("read", field, name)) return undefined;
