@@ -8,12 +8,14 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/command.h"
+#include "cli/folded_events.h"
 #include "cli/guard/boot_clock.h"
 #include "cli/moment.h"
 #include "cli/quoted_text.h"
@@ -56,8 +58,9 @@ Moment wall_time() { return std::chrono::floor<milliseconds>(std::chrono::system
 struct Timeline {
   std::vector<TimelineEvent> events;  ///< oldest first
   std::map<TimelineEvent::Kind, Moment> complete_since;
-  std::string newest;  ///< the position from which a watch continues
-  bool more = false;   ///< the limit cut off older events
+  std::string newest;                  ///< the position from which a watch continues
+  bool more = false;                   ///< the limit cut off older events
+  std::vector<std::string> cut_kinds;  ///< the same for single kinds, after read_each_kind()
 };
 
 /// Reads the newest `limit` events, or all events if `limit` is 0.
@@ -81,6 +84,32 @@ client::Result<Timeline> read_timeline(client::Client& client, client::TimelineO
   } while (!options.cursor.empty() && !timeline.more);
   if (timeline.more) timeline.events.resize(limit);
   std::ranges::reverse(timeline.events);
+  return timeline;
+}
+
+/// Reads a timeline again with the limit for each kind, so that a busy writer or a flapping service cannot
+/// hide another kind of incident.
+client::Result<Timeline> read_each_kind(client::Client& client, client::TimelineOptions options,
+                                        std::uint64_t limit, Timeline timeline) {
+  timeline.events.clear();
+  timeline.more = false;
+  for (const auto& [kind, since] : timeline.complete_since) {
+    options.kinds = {kind};
+    auto own = read_timeline(client, options, limit);
+    // Naming a kind is denied if the user may read nothing of that kind.
+    if (!own && own.error().code == client::Errc::kPermissionDenied) continue;
+    if (!own) return tl::unexpected(own.error());
+    if (own->more) timeline.cut_kinds.push_back(enum_name(kEventKindNames, kind));
+    // With a prefix, both keys and locks select the lost locks of Consul's API.
+    const bool is_repeated = kind == TimelineEvent::Kind::kLock && !options.prefix.empty() &&
+                             timeline.complete_since.contains(TimelineEvent::Kind::kKey);
+    std::ranges::copy_if(own->events, std::back_inserter(timeline.events), [&](const TimelineEvent& event) {
+      return !is_repeated || event.key.empty() || !event.key.starts_with(options.prefix);
+    });
+  }
+  std::ranges::stable_sort(timeline.events, {}, [](const TimelineEvent& event) {
+    return std::tuple(event.revision, !is_key_change(event), event.time);
+  });
   return timeline;
 }
 
@@ -144,6 +173,10 @@ std::set<TimelineEvent::Kind> report_omissions(const Timeline& timeline, std::op
   if (timeline.more) {
     complain("older events are not shown, because the limit is " + std::to_string(timeline.events.size()) +
              "; raise --limit, or use --limit 0 for all events");
+  }
+  if (!timeline.cut_kinds.empty()) {
+    complain("older " + joined(timeline.cut_kinds, " and ") +
+             " events are not shown; narrow the selection, or use --limit 0 for all events");
   }
   const Moment oldest = timeline.events.empty() ? Moment() : timeline.events.front().time;
   auto kinds = incomplete_kinds(timeline, since.value_or(oldest));
@@ -228,7 +261,10 @@ int show_events(Context& context, const EventsArguments& arguments) {
   client::Client client = context.connect();
   const std::uint64_t limit =
       arguments.limit.value_or(options.since ? kDefaultEventsWithSince : kDefaultEvents);
-  const auto timeline = read_timeline(client, options, limit);
+  auto timeline = read_timeline(client, options, limit);
+  const bool is_summary = !arguments.limit && !arguments.watch && context.output.format() == Format::kText;
+  if (is_summary && timeline && timeline->more && timeline->complete_since.size() > 1)
+    timeline = read_each_kind(client, options, limit, *std::move(timeline));
   if (!timeline) {
     client::Error error = timeline.error();
     if (error.code == client::Errc::kUnavailable && !options.serializable && !arguments.watch)
@@ -238,7 +274,8 @@ int show_events(Context& context, const EventsArguments& arguments) {
   if (arguments.watch) return watch_events(context, client, options, *timeline);
   const auto as_text = [&] {
     Table table = event_table();
-    for (const TimelineEvent& event : timeline->events) table.add(event_row(event));
+    const auto rows = is_summary ? fold_key_changes(timeline->events, options.prefix) : timeline->events;
+    for (const TimelineEvent& event : rows) table.add(event_row(event));
     return table.text();
   };
   context.output.show(as_text, [&] { return timeline_json(*timeline); });
@@ -271,7 +308,8 @@ void add_events_command(CLI::App& app, Chosen& chosen) {
   command->footer(
       "The newest event is printed last. If you combine --service, --lock and --prefix, the events of each "
       "are shown. Events of subjects that you may not read are omitted. The table shortens long text, and "
-      "-o json prints it in full.");
+      "-o json prints it in full. Without --limit and --watch, the table applies the default limit to each "
+      "kind of event, and folds repeated changes of keys into one row.");
   const CLI::Option* since = add_start_time(*command, "--since", options.since,
                                             "Show events from this time on, such as 1h or 03:00");
   CLI::Option* until =

@@ -180,9 +180,12 @@ struct LocksArguments {
   bool watch = false;
   bool past = false;
   bool consul = false;
+  bool serializable = false;
   std::optional<std::uint64_t> holds;
 
-  client::InspectOptions options() const { return {.holders_only = past, .past = past, .cycles = !past}; }
+  client::InspectOptions options() const {
+    return {.holders_only = past, .past = past, .cycles = !past, .serializable = serializable};
+  }
 };
 
 std::string report_text(const LocksArguments& arguments, const client::LockReport& report) {
@@ -233,9 +236,15 @@ Json consul_lock_json(const client::HeldKey& held) {
   return json;
 }
 
-int list_consul_locks(Context& context, const std::string& prefix) {
-  auto keys = context.connect().held_keys({.prefix = prefix});
-  if (!keys) return fail(keys.error());
+int fail_to_list_locks(client::Error error, const LocksArguments& arguments) {
+  if (error.code == client::Errc::kUnavailable && !arguments.serializable)
+    error.message += "; without a quorum, --serializable shows one member's view, which may be stale";
+  return fail(error);
+}
+
+int list_consul_locks(Context& context, const LocksArguments& arguments) {
+  auto keys = context.connect().held_keys({.prefix = arguments.name, .serializable = arguments.serializable});
+  if (!keys) return fail_to_list_locks(keys.error(), arguments);
   std::ranges::sort(*keys, {}, &client::HeldKey::key);
   context.output.show([&] { return consul_locks_text(*keys); },
                       [&] {
@@ -267,7 +276,7 @@ int run_locks(Context& context, const LocksArguments& arguments) {
   if (arguments.name.empty() && (arguments.past || arguments.holds)) {
     return wrong_usage(std::string(arguments.past ? "--past" : "--holds") + " needs the NAME of a lock");
   }
-  if (arguments.consul) return list_consul_locks(context, arguments.name);
+  if (arguments.consul) return list_consul_locks(context, arguments);
   if (arguments.holds) return check_token(context, arguments.name, *arguments.holds);
   if (arguments.watch) return watch_locks(context, arguments);
   client::Client client = context.connect();
@@ -277,7 +286,7 @@ int run_locks(Context& context, const LocksArguments& arguments) {
       return client::LockReport{std::move(locks)};
     });
   }
-  if (!report) return fail(report.error());
+  if (!report) return fail_to_list_locks(report.error(), arguments);
   // Scripts poll a single lock in a loop, where the hint would fill their logs.
   const bool wants_hint =
       context.output.format() == Format::kText && (arguments.name.empty() || context.output.is_terminal());
@@ -349,11 +358,16 @@ void add_locks_commands(CLI::App& app, Chosen& chosen) {
       command->add_flag("--consul", arguments->consul,
                         "List the keys that Consul sessions hold instead. NAME is then a key prefix");
   consul->excludes(watch)->excludes(past);
+  CLI::Option* serializable =
+      command->add_flag("--serializable", arguments->serializable,
+                        "Read the member's local state, which works without a quorum but may be stale");
+  serializable->excludes(watch);
   add_number(*command, "--holds", arguments->holds,
              "Exit with status 0 if this fencing token currently holds the lock, otherwise 1")
       ->type_name("TOKEN")
       ->excludes(watch)
       ->excludes(past)
+      ->excludes(serializable)
       ->excludes(consul);
   choose(command, chosen, arguments, run_locks);
   add_unlock_command(app, chosen);

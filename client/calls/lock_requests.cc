@@ -112,6 +112,7 @@ kj::Promise<Result<PagedReport>> ask_for_report(Engine& engine, LockQuery query,
     request.setHoldersOnly(query.options.holders_only);
     request.setPast(query.options.past);
     request.setCycles(query.options.cycles);
+    request.setSerializable(query.options.serializable);
     request.setSeen(seen);
     request.setWaitMs(cursor.empty() ? count_of(wait) : 0);
     return ask_for_page<PagedReport>(kj::mv(request), cursor,

@@ -243,6 +243,24 @@ class LongLists(SingleNode):
         self.assertIn(b"the limit is 50", done.err)
         self.assertEqual(len(self.ok("history", "many/", "--prefix", "--since", "1h")["changes"]), 4500)
 
+    def test_a_busy_writer_does_not_hide_a_lost_lock(self):
+        holder = self.spawn("lock", "nightly")
+        holder.line()
+        self.ok("lease", "revoke", self.ok("locks", "nightly")["locks"][0]["holders"][0]["lease"])
+        for _ in range(8):
+            put_many(self.cluster, [f"flood/{number}" for number in range(1500)])
+        for value in "123":
+            self.ok("put", "counter", value)
+        self.ok("put", "setting", "1")
+        for words, changes in (((), r"46 changes of 46 keys"), (("--since", "1h"), r"9996 changes of 1500 keys")):
+            done = self.run_cli("events", *words, text=True)
+            rows = r"lock_lost +nightly .*\n.* flood/\* .*" + changes + r" since .*\n.* counter .* 3 changes since .*\n.* setting .* -\n$"
+            self.assertRegex(done.out.decode(), rows)
+            self.assertIn(b"older key events are not shown", done.err)
+        self.assertEqual(len(self.run_cli("events", "--limit", 30, text=True).out.splitlines()), 31)
+        self.assertEqual(len(self.run_cli("events", "--prefix", "flood/", text=True).out.splitlines()), 51)
+        self.assertEqual(len(self.ok("events")["events"]), 50)
+
     def test_a_period_before_the_compaction_is_reported_as_incomplete(self):
         for value in "123":
             self.ok("put", "compacted", value)
@@ -376,6 +394,21 @@ class Members(unittest.TestCase):
             cluster.await_ready("n1")
             register("e")
             self.assertEqual(types_before("e").count("cluster_restored"), 1)
+
+    @in_background
+    def test_locks_are_listed_without_a_quorum(self):
+        with Cluster() as cluster:
+            token = cluster.spawn("lock", "held", "--ttl", "10m").json()["token"]
+            leader = cluster.leader()
+            for name in set(cluster.names) - {leader}:
+                cluster.kill(name)
+            alone = {"endpoints": cluster.endpoint(leader)}
+            done = cluster.run("locks", options=("--timeout", "300ms"), **alone)
+            self.assertEqual(done.status, 3, done)
+            self.assertIn(b"--serializable", done.err)
+            self.assertEqual(cluster.ok("locks", "--serializable", **alone)["locks"][0]["holders"][0]["token"], token)
+            self.assertEqual(cluster.ok("locks", "--consul", "--serializable", **alone), {"keys": []})
+            self.assertEqual(cluster.run("locks", "held", "--serializable", "--holds", token, **alone).status, 2)
 
     @in_background
     def test_the_timeline_and_a_watch_survive_a_killed_leader_and_a_restart_of_all_members(self):

@@ -17,6 +17,7 @@ struct InspectOptions {
   bool holders_only = false;  ///< without the queues
   bool past = false;          ///< with its last 20 holders; needs the lock's name
   bool cycles = false;        ///< with the programs that wait for each other
+  bool serializable = false;  ///< reads the member's own state, which needs no quorum and may be stale
 };
 
 struct PastHolder {
