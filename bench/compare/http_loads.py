@@ -10,6 +10,7 @@ from clusters import Cluster, Etcd, Failed, die_with_parent
 CONNECTIONS = 64
 MIN_TLS_SECONDS = 3  # The handshakes can take a second on a busy machine.
 VALUE = "v" * 256
+MAX_SETUP_SECONDS = 16
 
 # Failed connects are not counted. A busy member rejects some of many simultaneous TLS handshakes, and wrk connects again.
 PRINT_SUMMARY = """
@@ -40,6 +41,9 @@ def run_wrk(cluster: Cluster, url: str, script: str, seconds: float) -> dict[str
     if run.returncode != 0 or run.stderr:
         raise Failed(f"wrk failed: {run.stderr.strip()}")
     count, microseconds, p99_us, errors = map(int, run.stdout.splitlines()[-1].split())
+    if not count and not errors and seconds < MAX_SETUP_SECONDS:
+        # wrk's duration includes the handshakes of all connections, so the run ended before it measured anything.
+        return run_wrk(cluster, url, script, 2 * math.ceil(seconds))
     if errors or not count:
         raise Failed(f"{cluster.name}: {count} responses and {errors} errors from {url}")
     return {"count": count, "seconds": microseconds / 1e6, "rate": count / microseconds * 1e6, "p99_us": p99_us}
