@@ -65,7 +65,8 @@ class Dev(unittest.TestCase):
     def test_data_and_cluster_options_are_rejected(self):
         for option in ("data-dir", "config", "cluster", "join", "restore", "backup-dir", "peer-listen", "discovery-token"):
             with self.subTest(option):
-                done = subprocess.run([*DEV, "--" + option, "value"], env=self.environment, capture_output=True, text=True, timeout=PATIENCE)
+                done = subprocess.run([*DEV, "--" + option, "value"], env=self.environment, capture_output=True, text=True,
+                                      timeout=PATIENCE)
                 self.assertEqual((done.returncode, done.stdout), (2, ""))
                 self.assertIn("--dev cannot be combined with --" + option, done.stderr)
         self.await_cleanup()
@@ -80,6 +81,7 @@ class Dev(unittest.TestCase):
         self.assertEqual(self.entries(), ["data", "holdfast-dev-other"])
 
     def test_a_missing_temporary_directory_is_named(self):
-        done = subprocess.run(DEV, env=os.environ | {"TMPDIR": str(self.folder / "missing")}, capture_output=True, text=True, timeout=PATIENCE)
+        done = subprocess.run(DEV, env=os.environ | {"TMPDIR": str(self.folder / "missing")}, capture_output=True, text=True,
+                              timeout=PATIENCE)
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, "missing.*TMPDIR")

@@ -45,8 +45,8 @@ class Policy(Calls):
         self.assertEqual(self.received("201"), [("POST", "/201", self.name + ".service.holdfast", "caf\u00e9")])
 
     def test_one_bad_request_keeps_the_spread(self):
-        for bad in ({"path": "hang", "timeout_ms": IMPATIENT_MS}, {"path": "drop"}, {"path": "503"}, {"scheme": "https", "timeout_ms": 2000},
-                    {"headers": {"X-Name": "two\nlines"}}):
+        for bad in ({"path": "hang", "timeout_ms": IMPATIENT_MS}, {"path": "drop"}, {"path": "503"},
+                    {"scheme": "https", "timeout_ms": 2000}, {"headers": {"X-Name": "two\nlines"}}):
             with self.subTest(bad):
                 self.assertNotEqual(self.call(**bad)["status"], 200)
                 self.assertEqual(self.responders(), set("abcd"))
