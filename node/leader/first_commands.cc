@@ -39,8 +39,10 @@ void FirstCommands::add(ClusterTime now) {
     add(state::BeginEpoch{epoch}, now, epoch_begun_);
   }
   if (pressing()) {
-    const std::uint64_t seconds = count_of(wall_time()) / 1000;
-    add(state::BeginRestored{seconds << kSecondBits}, now, restored_begun_);
+    // The fraction counts too. Two restores at one revision would look like one history to a watch.
+    const std::uint64_t time = count_of(wall_time());
+    const std::uint64_t floor = (time / 1000 << kSecondBits) + (time % 1000 << kSecondBits) / 1000;
+    add(state::BeginRestored{floor}, now, restored_begun_);
     if (!users_) return;
     std::vector<auth::Change> changes = changes_before_restore(*users_, machine_);
     for (; !changes.empty(); changes.pop_back())

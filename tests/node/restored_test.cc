@@ -122,6 +122,19 @@ TEST_CASE_METHOD(Restored, "what is refused together begins anew together, in th
   }
 }
 
+TEST_CASE_METHOD(Restored, "two restores within one second start at different revisions") {
+  const std::unique_ptr<state::Machine> machine = loaded();
+  const auto floor_at = [&](milliseconds fraction) {
+    Proposals proposals([](const std::vector<LeaseId>&) {});
+    FirstCommands first(*machine, proposals, 1, [fraction] { return WallTime(seconds(kNow) + fraction); });
+    first.start_leading();
+    first.add(ClusterTime(0));
+    return std::get<state::BeginRestored>(state::decode(proposals.take_waiting().at(0))->operation).floor;
+  };
+  CHECK(floor_at(milliseconds(1)) > floor_at(milliseconds(0)) + 1000);
+  CHECK(floor_at(milliseconds(999)) < floor_at(milliseconds(1000)));
+}
+
 TEST_CASE_METHOD(Restored, "nothing is read of a backup's state before its numbers go on") {
   // Until it leads and has begun.
   std::optional<Revision> read;
