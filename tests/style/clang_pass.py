@@ -29,6 +29,7 @@ DEFINED = {
     "tests/sim": ["-DHOLDFAST_SIMULATION", '-DHOLDFAST_SOURCE_DIR=""', '-DHOLDFAST_SIM_PROGRAM=""', '-DHOLDFASTD_PROGRAM=""',
                   '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1"],
     "tests/fuzz": ["-DHOLDFAST_FUZZ_TARGET=peer_frame", '-DHOLDFAST_FUZZ_INPUTS=""'],
+    "tests/client/routing_cases_test.cc": ['-DHOLDFAST_ROUTING_CASES=""'],
 }
 LEFT_OUT = re.compile(r"/package/")
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
