@@ -26,7 +26,8 @@ struct Endpoint {
 /// Errors: kInvalidArgument naming the text and what is wrong with it.
 Result<Endpoint> parse_endpoint(std::string_view text);
 
-/// An endpoint as people paste it: " https://n1.example:2379/".
+/// An endpoint as people paste it: " https://n1.example:2379/". A URL without a port gets the default port of
+/// its scheme.
 struct PastedEndpoint {
   explicit PastedEndpoint(std::string_view text);
 

@@ -75,6 +75,7 @@ class [[nodiscard]] Registration {
   /// registered again. Thread: any.
   Result<void> mark(Health health, std::string note = {});
   /// Registers it with other details: weight, maintenance, tags, version. Its id, check and health stay.
+  /// Errors: kUnknown during an outage. The update is then sent when the cluster is available again.
   Result<void> update(Instance instance);
   /// Deregisters and ends the lease.
   Result<void> deregister();
