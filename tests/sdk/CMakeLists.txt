@@ -5,7 +5,7 @@ endforeach()
 # The Python SDK needs h11, which Debian installs for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 
-set(scenarios situations keys watches locks cancellation services workers outages faults names balancer connections scale recipes caches settings teams)
+set(scenarios situations keys watches locks cancellation services workers outages faults names balancer connections scale recipes reasons caches settings teams)
 # These SDKs are built once, by the test that sets up their fixture.
 set(built_sdks go java js)
 set(builds SDK_JAVA_BUILD=set:${CMAKE_BINARY_DIR}/sdk/java SDK_JS_BUILD=set:${CMAKE_BINARY_DIR}/sdk/js)
