@@ -31,6 +31,7 @@ type request struct {
 	background bool            // the caller paces the retries, so the call ends instead of pausing
 	abandoned  <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
 	lateAfter  time.Duration   // of a renewal, which stays open for longer than the member may work on it
+	reason     *endReason      // sent only by retryWithReason
 
 	sessionless bool                    // the client is closed, so no session is available
 	last        atomic.Pointer[failure] // of the most informative attempt
@@ -125,6 +126,13 @@ func (r *request) verdict(f *failure) error {
 		return nil
 	}
 	return unknown
+}
+
+// mayHaveUnsupportedField reports whether the cluster may have rejected a field of a higher feature level. It
+// examines the last attempt, because the call's error is ErrUnknown if an earlier attempt was ambiguous.
+func (r *request) mayHaveUnsupportedField() bool {
+	last := r.last.Load()
+	return last != nil && mayRejectSequence(last.Code)
 }
 
 // stampedAttempt makes one attempt, under a session if the request needs one.

@@ -39,6 +39,7 @@ type fakeRequest struct {
 	Call                            struct{ TimeoutMs int64 }
 	Claims                          []fakeClaim
 	Instance                        struct{ Health string }
+	Reason                          *fakeReason
 	Lease, Attempt, Sequence, TTLMs uint64
 
 	path, connection string

@@ -66,7 +66,7 @@ func (l *Leadership) serve(work func(context.Context, *Leadership) error) (wasDe
 		case <-l.work.Done():
 		}
 	}()
-	err = work(l.Context(), l)
+	err = l.runWork(l.asked, func() error { return work(l.Context(), l) })
 	return errors.Is(l.usable(), ErrLockLost) || isDone(l.asked), err
 }
 

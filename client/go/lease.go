@@ -10,7 +10,8 @@ const (
 	minTTL     = 100 * time.Millisecond
 	orderLevel = 12 // the feature level from which requests have sequence numbers, and renewals have claims
 
-	causeEnded = "the lease has expired or was revoked"
+	causeEnded  = "the lease has expired or was revoked"
+	causeLapsed = "the lease was not renewed in time" // only while the lease guards a held lock
 )
 
 // A lease is renewed by the keeper until end is called. It serves one claim or one registration at a time.
@@ -119,7 +120,11 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 // revoke ignores failures, because a lease that is not renewed expires.
 func (c *Client) revoke(ctx context.Context, l *lease) {
 	l.end("the lease was revoked")
-	_ = c.retry(ctx, &request{method: "leases/revoke", body: object{"lease": l.id}, timeout: l.ttl})
+	r := &request{method: "leases/revoke", body: object{"lease": l.id}, timeout: l.ttl}
+	if l.check() == causeLapsed {
+		r.reason = &endReason{Kind: "lostContact"}
+	}
+	_ = c.retryWithReason(ctx, l, r)
 }
 
 // isRenewable reports whether the cluster confirms that the lease has neither expired nor been unlocked.
@@ -129,12 +134,12 @@ func (c *Client) isRenewable(ctx context.Context, l *lease) bool {
 	return c.retry(ctx, r) == nil && len(result.TTLMs) == 1 && result.TTLMs[0] > 0
 }
 
-// retryInOrder is like retry, for a request with a sequence number of the lease. A restored cluster may reject
-// the number, so the request is then repeated without it.
+// retryInOrder is like retryWithReason, for a request with a sequence number of the lease. A restored cluster may
+// reject the number, so the request is then repeated without it.
 func (c *Client) retryInOrder(ctx context.Context, l *lease, sequence uint64, r *request) error {
 	r.body.setIf(sequence != 0, "sequence", sequence)
-	err := c.retry(ctx, r)
-	if last := r.last.Load(); err == nil || sequence == 0 || last == nil || !mayRejectSequence(last.Code) {
+	err := c.retryWithReason(ctx, l, r)
+	if err == nil || sequence == 0 || !r.mayHaveUnsupportedField() {
 		return err
 	}
 	delete(r.body, "sequence")
@@ -183,7 +188,7 @@ func (l *lease) isSafeFor(d time.Duration) bool {
 
 func (l *lease) expireLocked(now instant) {
 	if l.claim.isHeld() && l.safeFor(now) <= 0 {
-		l.endLocked("the lease was not renewed in time")
+		l.endLocked(causeLapsed)
 	}
 }
 

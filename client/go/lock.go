@@ -20,6 +20,7 @@ type Lock struct {
 	lost     chan struct{}
 
 	token       atomic.Uint64
+	reason      atomic.Pointer[endReason] // of the release
 	releasing   atomic.Bool
 	releaseOnce sync.Once
 	logOnce     sync.Once
@@ -251,7 +252,7 @@ func (l *Lock) revoke(ctx context.Context) {
 func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := &request{method: "locks/release", effect: idempotent, deadline: deadline}
+	r := &request{method: "locks/release", effect: idempotent, deadline: deadline, reason: l.reason.Load()}
 	var err error
 	if l.downgrading {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
@@ -260,7 +261,7 @@ func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	}
 	if err == nil {
 		r.body = object{"lock": l.name, "token": l.Token()}
-		err = l.client.retry(ctx, r)
+		err = l.client.retryWithReason(ctx, l.lease, r)
 	}
 	last := r.last.Load()
 	isCopy := r.ambiguous || last != nil && last.Reason == "already_released" // A proxy can repeat a request.

@@ -57,7 +57,8 @@ type Registration struct {
 	repairing    bool          // the background task holds the gate
 	logged       Code          // of the last problem in the log, until the problem is fixed
 
-	reports atomic.Uint64 // counts the calls of SetHealth
+	reports atomic.Uint64             // counts the calls of SetHealth
+	reason  atomic.Pointer[endReason] // of the deregistration
 
 	mu      sync.Mutex
 	err     error
@@ -291,7 +292,7 @@ func (r *Registration) deregister(ctx context.Context) error {
 		return nil
 	}
 	body := object{"service": r.service, "id": r.id, "lease": r.lease.id}
-	err := r.send(ctx, &request{method: "registry/deregister", body: body, effect: idempotent})
+	err := r.send(ctx, &request{method: "registry/deregister", body: body, effect: idempotent, reason: r.reason.Load()})
 	if isOutage(err) {
 		r.lease.end("the registration was closed")
 		return err

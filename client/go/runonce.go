@@ -39,5 +39,5 @@ func (c *Client) RunOnce(ctx context.Context, name, run string, job func(context
 		return "", err
 	}
 	defer lock.Release(ctx)
-	return Ran, job(lock.Context(), lock)
+	return Ran, lock.runWork(nil, func() error { return job(lock.Context(), lock) })
 }

@@ -58,6 +58,7 @@ type request struct {
 	Handle, Release, Weight            *int
 	Endpoints, Also, Failing, Tags     []string
 	Discovery                          *bool
+	Failure                            *string
 	Try, Shared, Fail, Listen          bool
 	Value                              value
 	Expected                           *uint64

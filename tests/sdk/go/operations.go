@@ -87,6 +87,9 @@ func connect(c *call) (object, error) {
 }
 
 func release(c *call) (object, error) {
+	if c.Failure != nil {
+		c.opened().(interface{ MarkFailed(string) }).MarkFailed(*c.Failure)
+	}
 	switch handle := c.opened().(type) {
 	case *holdfast.Lock, *holdfast.Leadership:
 		acquired, _ := c.adapter.cancellations.LoadAndDelete(*c.Handle)

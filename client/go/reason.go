@@ -1,0 +1,77 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+const (
+	reasonLevel     = 12  // the feature level from which the cluster accepts reasons
+	maxReasonLength = 200 // in characters
+)
+
+// An endReason explains a release, a deregistration or a revocation. An ordinary end has no reason.
+type endReason struct {
+	Kind string `json:"kind"`
+	Text string `json:"text,omitempty"`
+}
+
+func failedWith(text string) *endReason {
+	return &endReason{"failed", strings.ToValidUTF8(fmt.Sprintf("%.*s", maxReasonLength, text), "\uFFFD")}
+}
+
+// MarkFailed makes a later Release report that the work has failed. The cluster's events show up to 200 bytes of
+// text, so do not include secrets. MarkFailed sends no request, and the last call counts.
+func (l *Lock) MarkFailed(text string) { l.reason.Store(failedWith(text)) }
+
+// MarkFailed is like Lock.MarkFailed, for the deregistration by Close, Drain or Client.Close.
+func (r *Registration) MarkFailed(text string) { r.reason.Store(failedWith(text)) }
+
+// runWork runs the application's work, and marks the lock as failed after an error or a panic. An earlier mark
+// takes precedence, and a requested stop is not a failure. askedToResign is nil except for a leadership.
+func (l *Lock) runWork(askedToResign <-chan struct{}, work func() error) error {
+	text := "panic" // Only recover returns the type, but recovering would change the crash report.
+	defer func() {
+		if text != "" && l.Context().Err() == nil && !isDone(askedToResign) {
+			l.reason.CompareAndSwap(nil, failedWith(text))
+		}
+	}()
+	err := work()
+	if text = ""; err != nil && !errors.Is(err, context.Canceled) {
+		text = errorTypeName(err)
+	}
+	return err
+}
+
+// errorTypeName skips the wrappers of fmt.Errorf, whose type is the same for all causes.
+func errorTypeName(err error) string {
+	name := strings.TrimPrefix(fmt.Sprintf("%T", err), "*")
+	if name == "fmt.wrapError" && errors.Unwrap(err) != nil {
+		return errorTypeName(errors.Unwrap(err))
+	}
+	return name
+}
+
+// retryWithReason is like retry, and adds r.reason if the lease's level allows it. A reason must never keep a lock
+// held, so a rejected request is repeated without the reason. The repetition shares r, which preserves the deadline
+// and the record of ambiguous attempts.
+func (c *Client) retryWithReason(ctx context.Context, l *lease, r *request) error {
+	if r.reason == nil || !l.acceptsReasons() {
+		return c.retry(ctx, r)
+	}
+	r.body["reason"] = r.reason
+	err := c.retry(ctx, r)
+	if err == nil || !r.mayHaveUnsupportedField() {
+		return err
+	}
+	delete(r.body, "reason")
+	return c.retry(ctx, r)
+}
+
+func (l *lease) acceptsReasons() bool {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	return l.level >= reasonLevel
+}
