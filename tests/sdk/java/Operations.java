@@ -67,7 +67,7 @@ final class Operations {
                     .onAvailabilityChange(isUp -> emit(id, "availability", Message.of("available", isUp)))
                     .build();
             case "close" -> client.close();
-            case "release" -> release(request.integer("handle"));
+            case "release" -> release(request);
             case "delete" -> client.delete(request.text("key"));
             case "watch" -> forward(id, watch(request), "revision", Operations::revision);
             case "follow" -> follow(id, request);
@@ -92,7 +92,15 @@ final class Operations {
         thread.interrupt();
     }
 
-    private void release(long handle) throws Exception {
+    private void release(Message request) throws Exception {
+        long handle = request.integer("handle");
+        if (request.has("failure")) {
+            if (handles.get(handle) instanceof Lock lock) {
+                lock.markFailed(request.text("failure"));
+            } else {
+                handle(request, Registration.class).markFailed(request.text("failure"));
+            }
+        }
         if (cancelled.contains(handle)) {
             Thread.currentThread().interrupt(); // An interrupted program leaves its block in this state.
         }

@@ -177,7 +177,9 @@ public final class AsyncClient {
     /** See {@link HoldfastClient#runOnce(String, String, LockOptions, Work)}. */
     public CompletableFuture<RunOutcome> runOnce(String name, String run, LockOptions options,
             Work<Lock, ?> job) {
-        return onOwnThread(() -> new HoldfastClient(core).runOnce(name, run, options, job));
+        var result = new CompletableFuture<RunOutcome>();
+        var recipes = new LockRecipes(core, new HoldfastClient(core));
+        return onOwnThread(result, () -> recipes.runOnce(name, options.once(run), job, result::isDone));
     }
 
     /** See {@link HoldfastClient#lead(String, String, Work)}. */
@@ -188,7 +190,7 @@ public final class AsyncClient {
     /** See {@link HoldfastClient#lead(String, String, LockOptions, Work)}. */
     public CompletableFuture<Void> lead(String name, String value, LockOptions options,
             Work<Leadership, ?> work) {
-        return onOwnThread(() -> {
+        return onOwnThread(new CompletableFuture<>(), () -> {
             new HoldfastClient(core).lead(name, value, options, work);
             return null;
         });
@@ -242,8 +244,8 @@ public final class AsyncClient {
         return enqueue(timed -> timed.resolver(service, options), Resolver::close);
     }
 
-    private <T> CompletableFuture<T> onOwnThread(Callable<T> call) {
-        return core.tasks().call(() -> {
+    private <T> CompletableFuture<T> onOwnThread(CompletableFuture<T> result, Callable<T> call) {
+        core.tasks().call(result, () -> {
             try {
                 return call.call();
             } catch (InterruptedException | RuntimeException e) {
@@ -251,7 +253,8 @@ public final class AsyncClient {
             } catch (Exception e) {
                 throw new CompletionException(e);
             }
-        }, unused -> { });
+        }, unused -> { }, () -> { });
+        return result;
     }
 
     private <T> CompletableFuture<T> enqueue(QueuedCall<T> call) {

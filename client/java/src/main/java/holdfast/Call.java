@@ -29,6 +29,8 @@ final class Call {
     /** The lease that orders this call, or null. */
     private Lease ordering;
     private long sequence;
+    /** Null without a reason, and after the cluster has rejected the reason. */
+    private Reason reason;
     private Session.Slot slot;
     private boolean lacksSession;
     private boolean isAmbiguous;
@@ -50,6 +52,12 @@ final class Call {
             ordering = lease;
             sequence = number;
         }
+        return this;
+    }
+
+    /** Sends a reason with each attempt, if the cluster supports reasons. The reason can be null. */
+    Call withReason(Lease lease, Reason why) {
+        reason = lease.isOrdered() ? why : null;
         return this;
     }
 
@@ -152,6 +160,9 @@ final class Call {
         }
         Json request = slot != null ? body.copy().put("call", slot.stamp())
                 : sequence != 0 ? body.copy().put("sequence", sequence) : body;
+        if (reason != null) {
+            request = request.copy().put("reason", reason.json());
+        }
         long share = Math.max(deadline.remainingMillis() / 2, MIN_ATTEMPT_MILLIS);
         Deadline limit = lacksSession ? deadline : deadline.atMost(share + core.roundTripMillis());
         try {
@@ -187,7 +198,9 @@ final class Call {
             if (isAmbiguous) {
                 throw unknown(failure);
             }
-        } else if (sequence != 0 && failure.mayRejectSequence()) {
+        } else if (reason != null && failure.mayRejectNewField()) {
+            reason = null; // The sequence number stays, because the reason alone may be invalid.
+        } else if (sequence != 0 && failure.mayRejectNewField()) {
             sequence = 0;
         } else if (kind != Kind.LOGIN && logins < MAX_LOGINS
                 && core.authenticator().recover(failure, token)) {

@@ -143,7 +143,7 @@ final class Claim {
             return Optional.of(streams ? awaitGrant(body, limit)
                     : new Call(core, Call.Kind.READ, method, body).send(cause, credential, limit));
         } catch (Failure failure) {
-            if (sequence != 0 && failure.mayRejectSequence()) {
+            if (sequence != 0 && failure.mayRejectNewField()) {
                 if (use.isRepeated()) { // Without the number, the request could inherit an older claim.
                     throw failure.toRejection();
                 }

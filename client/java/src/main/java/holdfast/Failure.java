@@ -73,8 +73,8 @@ final class Failure extends Exception {
         return is("not_enabled") || status == 404 && is("invalid_argument");
     }
 
-    /** Returns whether a cluster below feature level 12 rejects a sequence number in this way. */
-    boolean mayRejectSequence() {
+    /** Returns whether a cluster below feature level 12 rejects a sequence number or a reason in this way. */
+    boolean mayRejectNewField() {
         return is("not_enabled", "invalid_argument");
     }
 

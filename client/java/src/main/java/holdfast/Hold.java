@@ -4,6 +4,7 @@ import java.lang.System.Logger.Level;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** A granted lock and its lease, from the grant to the release. */
 final class Hold implements Lease.Holder {
@@ -20,6 +21,8 @@ final class Hold implements Lease.Holder {
     private final AtomicBoolean isLossLogged = new AtomicBoolean();
     private final AtomicBoolean isReleasing = new AtomicBoolean();
     private final CompletableFuture<Void> released = new CompletableFuture<>();
+    /** The reason of the release, or null. */
+    private final AtomicReference<Reason> failure = new AtomicReference<>();
     /** Counts the downgrades that have or may have taken effect. */
     private final AtomicInteger downgrades = new AtomicInteger();
     /** The token after a downgrade, or 0 until a response has reported that token. */
@@ -121,6 +124,15 @@ final class Hold implements Lease.Holder {
         return !isReleasing.get() && lease.isSafe();
     }
 
+    void markFailed(String text) {
+        failure.set(Reason.failed(text));
+    }
+
+    /** Omits the message, which can contain secrets. The application's mark takes precedence. */
+    void recordError(Throwable error) {
+        failure.compareAndSet(null, Reason.failed(error.getClass().getName()));
+    }
+
     /** Returns the fields that identify the hold in a request. */
     Json identity() {
         return Json.object().put("lock", name).put("token", token());
@@ -189,9 +201,10 @@ final class Hold implements Lease.Holder {
     private Runnable endWork() {
         boolean wasSafe = lease.endClaim();
         Deadline deadline = core.deadline();
+        Reason reason = failure.get();
         return () -> {
             try {
-                release(wasSafe, core.connections().extend(deadline));
+                release(wasSafe, reason, core.connections().extend(deadline));
             } catch (LockLostException e) {
                 logLoss();
                 throw e;
@@ -202,12 +215,12 @@ final class Hold implements Lease.Holder {
         };
     }
 
-    private void release(boolean wasSafe, Deadline deadline) {
+    private void release(boolean wasSafe, Reason reason, Deadline deadline) {
         if (!wasSafe) {
             throw failRelease();
         }
         Json request = identity();
-        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request);
+        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request).withReason(lease, reason);
         try {
             if (isDowngradePending()) {
                 sharedToken = downgradeCall().runUninterruptibly(deadline).number("token");
@@ -216,7 +229,7 @@ final class Hold implements Lease.Holder {
             call.runUninterruptibly(deadline);
         } catch (RuntimeException | Error e) {
             if (!(e instanceof RejectedException error && error.is("not_holder", "lease_not_found"))) {
-                core.leases().dispose(lease, this::repeatRelease);
+                core.leases().dispose(lease, limit -> repeatRelease(reason, limit));
                 throw e;
             } else if (!call.mayBeCopy() || !lease.isSafe()) {
                 throw failRelease();
@@ -226,10 +239,11 @@ final class Hold implements Lease.Holder {
     }
 
     /** Precedes the revocation, which would otherwise count as a lost lock and start the lock delay. */
-    private void repeatRelease(Deadline deadline) throws InterruptedException {
+    private void repeatRelease(Reason reason, Deadline deadline) throws InterruptedException {
         if (isDowngradePending()) {
             sharedToken = downgradeCall().run(deadline).number("token");
         }
-        new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity()).run(deadline);
+        new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity())
+                .withReason(lease, reason).run(deadline);
     }
 }

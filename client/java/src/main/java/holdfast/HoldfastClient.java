@@ -103,7 +103,8 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
      */
     public <E extends Exception> RunOutcome runOnce(String name, String run, LockOptions options,
             Work<Lock, E> job) throws E, InterruptedException {
-        return new LockRecipes(core, this).runOnce(name, options.once(run), job);
+        return new LockRecipes(core, this)
+                .runOnce(name, options.once(run), job, Thread.currentThread()::isInterrupted);
     }
 
     /** Leads with the default options. */

@@ -60,7 +60,8 @@ public final class Leadership extends Lock {
     }
 
     /** Returns whether the leadership was lost, the leader was asked to resign, or the client was closed. */
+    @Override
     boolean mustStop() {
-        return !isSafe() || askedToResign.isDone() || hold().stopSignal().isDone();
+        return super.mustStop() || askedToResign.isDone();
     }
 }

@@ -13,7 +13,7 @@ import java.util.function.BooleanSupplier;
  * </pre>
  */
 final class Lease {
-    /** From this feature level, the cluster accepts sequence numbers and judges claims. */
+    /** From this feature level, the cluster accepts sequence numbers and reasons, and judges claims. */
     private static final long ORDERING_LEVEL = 12;
 
     /**
@@ -45,6 +45,7 @@ final class Lease {
     /** The renewal with the latest send time that has extended the lease. */
     private Renewal last;
     private String endCause;
+    private Reason revocationReason;
     private long level;
     private long sequence;
     /** The sequence number of the latest claim, or 0 if that claim was requested without one. */
@@ -87,7 +88,8 @@ final class Lease {
     boolean hasEnded() {
         monitor.enter();
         try (monitor) {
-            if (holder != null && safeMillis() <= 0) {
+            if (endCause == null && holder != null && safeMillis() <= 0) {
+                revocationReason = Reason.LOST_CONTACT;
                 end("its lease was not renewed in time");
             }
             return endCause != null;
@@ -96,6 +98,11 @@ final class Lease {
 
     String endCause() {
         return monitor.get(() -> endCause);
+    }
+
+    /** Returns null unless the lease has ended because the safe time of its held lock passed. */
+    Reason revocationReason() {
+        return monitor.get(() -> revocationReason);
     }
 
     /** Stops the renewals for good. */
@@ -179,7 +186,7 @@ final class Lease {
 
     // The order of requests
 
-    /** Returns whether the lease's requests can carry sequence numbers and claims. */
+    /** Returns whether the lease's requests can carry sequence numbers, claims and reasons. */
     boolean isOrdered() {
         return monitor.get(() -> level >= ORDERING_LEVEL);
     }

@@ -91,18 +91,22 @@ final class Leases {
     /** Stops the renewals, and revokes the lease in the background after the given steps. */
     void dispose(Lease lease, Cleanup... before) {
         lease.end("it was released");
-        revoke(lease.id(), Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis())), before);
+        Call revocation = revocation(lease.id()).withReason(lease, lease.revocationReason());
+        revoke(revocation, Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis())), before);
     }
 
     /** Revokes a lease in the background. The lease holds nothing, so the attempts end after one timeout. */
     void revokeUnused(long id) {
-        revoke(id, Deadline.in(cleanupMillis()));
+        revoke(revocation(id), Deadline.in(cleanupMillis()));
     }
 
-    private void revoke(long id, Deadline expiry, Cleanup... before) {
+    private Call revocation(long id) {
+        return new Call(core, Call.Kind.IDEMPOTENT, "leases/revoke", Json.object().put("lease", id));
+    }
+
+    private void revoke(Call revocation, Deadline expiry, Cleanup... before) {
         List<Cleanup> steps = new ArrayList<>(List.of(before));
-        Json request = Json.object().put("lease", id);
-        steps.add(new Call(core, Call.Kind.IDEMPOTENT, "leases/revoke", request)::run);
+        steps.add(revocation::run);
         core.background(core.lanes().cleanups(), () -> {
             for (Cleanup step : steps) {
                 runUntil(expiry, step);

@@ -93,6 +93,16 @@ public class Lock implements AutoCloseable {
     }
 
     /**
+     * Makes the release report a failure in the cluster's events. Call this method before {@link #close}. The
+     * method sends nothing and never fails. The last call counts.
+     *
+     * @param text a short description without secrets, of which the cluster keeps 200 bytes
+     */
+    public final void markFailed(String text) {
+        hold.markFailed(text);
+    }
+
+    /**
      * Releases the lock. Stop the work first. This method also works in an interrupted thread and after the
      * client was closed. If no member is reachable, the method fails after the client's timeout, and the
      * release continues in the background. The lock is free after its TTL at the latest. Further calls have
@@ -113,6 +123,11 @@ public class Lock implements AutoCloseable {
     @Override
     public final String toString() {
         return getClass().getSimpleName() + "[name=" + name() + ", token=" + token() + "]";
+    }
+
+    /** Returns whether the lock was lost or the client was closed. */
+    boolean mustStop() {
+        return !isSafe() || hold.stopSignal().isDone();
     }
 
     final Hold hold() {

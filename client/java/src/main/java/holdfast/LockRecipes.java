@@ -3,7 +3,9 @@ package holdfast;
 import java.lang.System.Logger.Level;
 import java.nio.channels.ClosedByInterruptException;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 /** Runs the application's work under a lock. docs/internals/client-recipes.md specifies the rules. */
@@ -21,8 +23,8 @@ final class LockRecipes {
         this.client = client;
     }
 
-    <E extends Exception> RunOutcome runOnce(String name, LockOptions options, Work<Lock, E> job)
-            throws E, InterruptedException {
+    <E extends Exception> RunOutcome runOnce(String name, LockOptions options, Work<Lock, E> job,
+            BooleanSupplier isCancelled) throws E, InterruptedException {
         Objects.requireNonNull(job, "job");
         Lock lock;
         try {
@@ -39,6 +41,11 @@ final class LockRecipes {
         try {
             job.run(lock);
             return RunOutcome.RAN;
+        } catch (Exception | Error e) {
+            if (!isCancelled.getAsBoolean()) {
+                recordUnlessStopped(lock, e);
+            }
+            throw e;
         } finally {
             release(lock);
         }
@@ -69,11 +76,26 @@ final class LockRecipes {
 
     /** The outermost exception of the SDK decides. Futures wrap that exception, and so can the work. */
     private static boolean needsNewCampaign(Throwable error, boolean isFromCampaign) {
-        Throwable cause = Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)
-                .filter(HoldfastException.class::isInstance).findFirst().orElse(error);
+        Throwable cause = causes(error).filter(HoldfastException.class::isInstance).findFirst().orElse(error);
         return cause instanceof UnknownOutcomeException
                 || cause instanceof LockLostException loss && !loss.isMisuse()
                 || cause instanceof RejectedException rejection && isTemporary(rejection, isFromCampaign);
+    }
+
+    private static Stream<Throwable> causes(Throwable error) {
+        return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES);
+    }
+
+    /** Makes the release report the work's error, which can be null. A requested stop is not a failure. */
+    private static void recordUnlessStopped(Lock lock, Throwable error) {
+        if (error != null && !lock.mustStop() && causes(error).noneMatch(LockRecipes::isCancellation)) {
+            lock.hold().recordError(error);
+        }
+    }
+
+    private static boolean isCancellation(Throwable error) {
+        return error instanceof InterruptedException || error instanceof ClosedByInterruptException
+                || error instanceof CancellationException;
     }
 
     private static boolean isTemporary(RejectedException error, boolean isFromCampaign) {
@@ -88,6 +110,7 @@ final class LockRecipes {
         Deadline stable = Deadline.in(STABLE_MILLIS);
         try {
             Throwable error = supervise(leadership, work);
+            recordUnlessStopped(leadership, error);
             if (error instanceof Error fatal) {
                 throw fatal;
             } else if (leadership.mustStop()) {

@@ -33,6 +33,8 @@ public final class Registration implements AutoCloseable {
     private final Runnable stop = () -> closing.complete(null);
     private final HealthReports reports = new HealthReports();
     private volatile boolean needsRepair;
+    /** The reason of the deregistration, or null. */
+    private volatile Reason failureReason;
     /** Orders the calls of {@link #update}, so that each call changes the result of the previous call. */
     private final ReentrantLock updating = new ReentrantLock(true);
     /** The properties of an update that has failed because of an outage, or null. */
@@ -163,6 +165,16 @@ public final class Registration implements AutoCloseable {
     }
 
     /**
+     * Makes the deregistration report a failure in the cluster's events. Call this method before
+     * {@link #close} or {@link #drain}. The method sends nothing and never fails. The last call counts.
+     *
+     * @param text a short description without secrets, of which the cluster keeps 200 bytes
+     */
+    public void markFailed(String text) {
+        failureReason = Reason.failed(text);
+    }
+
+    /**
      * Deregisters the instance, and then waits so that callers can notice. Keep serving until this method
      * returns. If the deregistration fails, the method waits too, and then throws the error.
      */
@@ -207,7 +219,7 @@ public final class Registration implements AutoCloseable {
     }
 
     private Call deregistration() {
-        return call("registry/deregister", identity());
+        return call("registry/deregister", identity()).withReason(lease, failureReason);
     }
 
     private Call call(String method, Json request) {
