@@ -23,6 +23,7 @@ from ._leases import Leases
 from ._members import Members
 from ._model import Json
 from ._options import Options
+from ._reasons import failure_from
 from ._runtime import FORK_GUARD, AtClose, Runtime, reject_green_threads, require_background_threads
 from ._session import Writer
 from ._streams import Streams, Watcher
@@ -42,6 +43,11 @@ class Resource:
         require_background_threads()
         self.core = core
         self.guard: weakref.ref[Any] | None = None
+        self.failure: Json | None = None  # the reason for the release or the deregistration
+
+    def record_error(self, error: BaseException | None) -> None:
+        """Called on the thread whose work has ended. The application's own mark takes precedence."""
+        self.failure = self.failure or failure_from(error)
 
     async def open(self, deadline: float) -> None:
         try:
@@ -108,6 +114,7 @@ class Core:
         self.held_locks: set[Resource] = set()
         self.calls: set[Call[Any]] = set()
         self.is_closed = False
+        self.failure: Json | None = None  # the reason for the deregistrations that closing causes
         self.has_ended = False
         self._closed = Signal()
         self._awaits_locks = False
@@ -135,8 +142,10 @@ class Core:
         if not self.has_ended:
             self.runtime.start(self._main, self._end)
 
-    def begin_close(self) -> None:
-        """Does not block, and is safe in a finalizer."""
+    def begin_close(self, error: BaseException | None = None) -> None:
+        """Does not block, and is safe in a finalizer. `error` has ended the client's block or the program."""
+        if not self.is_closed:
+            self.failure = failure_from(error)
         self.is_closed = True
         self.runtime.post(self._closed.notify)
 
@@ -292,8 +301,10 @@ def _after_fork_in_child() -> None:
 def _at_exit() -> None:
     """Deregisters instances and revokes sessions. A held lock expires, because its work may still be running."""
     cores = list(_running)
+    # An interactive interpreter also stores the exceptions that it has survived.
+    uncaught = None if hasattr(sys, "ps1") else getattr(sys, "last_value", None)
     for core in cores:
-        core.begin_close()
+        core.begin_close(uncaught)
     deadline = time.monotonic() + _EXIT_TIMEOUT
     while any(core.is_closing(deadline) for core in cores) and time.monotonic() < deadline:
         time.sleep(0.002)

@@ -16,6 +16,7 @@ from ._keys import KeyView
 from ._locks import Hold
 from ._model import Compare, Instance, Json, Step, TransactionResult, transaction_json
 from ._options import Path
+from ._reasons import failed
 from ._rotation import Key
 from ._runtime import Loop, logger
 from ._services import Registrar, ServiceView
@@ -154,6 +155,10 @@ class BaseLock(Handle[Hold]):
         """Returns the seconds for which the lock stays safe without a renewal."""
         return self._resource.safe_for()
 
+    def mark_failed(self, text: str) -> None:
+        """Makes the release report a failure with this text. Sends no request, and the last mark counts."""
+        self._resource.failure = failed(text)
+
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} with token {self.token}>"
 
@@ -225,6 +230,10 @@ class BaseValidatedSettings(BaseSettings, Generic[T]):
 
 class BaseRegistration(Handle[Registrar]):
     _is_drained = False
+
+    def mark_failed(self, text: str) -> None:
+        """Makes the deregistration report a failure with this text. Sends no request, and the last mark counts."""
+        self._resource.failure = failed(text)
 
     def _closing_failed(self, error: HoldfastError, in_block: bool) -> None:
         if not self._is_drained:  # Otherwise drain() has reported the error.

@@ -9,7 +9,7 @@ from ._clock import now
 from ._model import Json
 
 _SAFE_FRACTION = 0.9
-_ORDER_LEVEL = 12  # the feature level that introduces `sequence` and `claims`
+_ORDER_LEVEL = 12  # the feature level that introduces `sequence`, `claims` and `reason`
 
 
 def supports_order(response: Json) -> bool:
@@ -21,7 +21,7 @@ class Lease:
         self.id = lease_id
         self.ttl = ttl
         self.login = login  # the access token at the time of the grant
-        self.is_ordered = is_ordered  # The cluster accepts `sequence` and `claims`.
+        self.is_ordered = is_ordered  # The cluster accepts `sequence`, `claims` and `reason`.
         self.sequence = 0  # counts the acquisitions, or the requests of a registration
         self.claim: Claim | None = None
         self.has_ended = False
@@ -57,6 +57,10 @@ class Lease:
         """Returns the field that orders a new request after all earlier requests of this lease."""
         self.sequence += 1
         return {"sequence": self.sequence} if self.is_ordered else {}
+
+    def reason_field(self, reason: Json | None) -> Json:
+        """`Transport.call` repeats a request without this field if the cluster rejects the field."""
+        return {"reason": reason} if reason and self.is_ordered else {}
 
     def belief(self) -> Json:
         """Returns the lease's entry in the `claims` of a renewal."""

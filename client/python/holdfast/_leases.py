@@ -37,7 +37,7 @@ async def send_in_order(lease: Lease, send: Callable[[Json], Awaitable[Json]], r
     except RejectedError as error:
         if "sequence" not in request or error.code not in UNSUPPORTED_CODES:
             raise
-    result = await send({name: value for name, value in request.items() if name != "sequence"})
+    result = await send({name: value for name, value in request.items() if name not in ("sequence", "reason")})
     lease.is_ordered = False  # only now, because another field may have been invalid
     return result
 
@@ -101,7 +101,8 @@ class Leases:
         lease.has_ended = True
         lease.on_change()
 
-    def revoke(self, lease: Lease, first: Callable[[Send], Awaitable[object]] | None = None) -> None:
+    def revoke(self, lease: Lease, first: Callable[[Send], Awaitable[object]] | None = None,
+               reason: Json | None = None) -> None:
         """Runs `first` and then revokes the lease, in the background and for at most a TTL."""
         deadline = max(now() + lease.ttl, self._transport.deadline())
 
@@ -113,7 +114,8 @@ class Leases:
             if first:
                 with contextlib.suppress(HoldfastError):
                     await first(send)
-            await send("leases/revoke", {"lease": lease.id})  # After a failure, the lease expires.
+            # After a failure, the lease expires.
+            await send("leases/revoke", {"lease": lease.id, **lease.reason_field(reason)})
 
         self.stop_renewing(lease)
         if not lease.has_ended:

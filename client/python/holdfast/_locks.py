@@ -13,6 +13,7 @@ from ._errors import HoldfastError, LockLostError, RejectedError, code_of, inval
 from ._lease_state import Claim, ClaimState
 from ._leases import Send
 from ._model import Json, Leader, TransactionResult, transaction_result
+from ._reasons import LOST_CONTACT
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import Feed, Subscription
 from ._transport import Write
@@ -21,6 +22,7 @@ from ._waiting import Signal
 
 _LOST = "was lost: "
 _REJECTED = _LOST + "the cluster rejected its fencing token"
+_LAPSED = _LOST + "its lease was not renewed in time"
 
 
 def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: float, once: str | None,
@@ -94,6 +96,17 @@ class Hold(Resource):
         error._is_misuse = not reason.startswith(_LOST)
         return error
 
+    def is_over(self) -> bool:
+        """True if the work has had a reason to stop, even if the signal has not been delivered yet."""
+        return self.is_interrupted() or self.core.is_closed or bool(self._find_loss())
+
+    def is_interrupted(self) -> bool:
+        return False
+
+    def record_error(self, error: BaseException | None) -> None:
+        if error is not None and not self.is_over():
+            super().record_error(error)
+
     def mark_released(self) -> None:
         """Records the end of the work. A lease that lapses later has harmed nothing."""
         self._loss = self._find_loss()
@@ -108,7 +121,7 @@ class Hold(Resource):
             return _REJECTED
         if claim.lease.safe_for():
             return ""
-        return _LOST + "its lease " + ("has ended" if claim.lease.has_ended else "was not renewed in time")
+        return _LOST + "its lease has ended" if claim.lease.has_ended else _LAPSED
 
     @property
     def was_lost(self) -> bool:
@@ -218,11 +231,12 @@ class Hold(Resource):
         if self._is_stopped:
             return
         self._is_stopped = self.is_released = True
+        self._changed.notify()
         self._forget()
         if self._opening:
             self._opening.cancel()
         elif self.claim and self._loss:  # Cancelling the claim would skip the lock delay.
-            self.core.leases.revoke(self.claim.lease)
+            self.core.leases.revoke(self.claim.lease, reason=LOST_CONTACT if self._loss == _LAPSED else None)
         elif self.claim:
             withdraw(self.core, self.claim)
 
@@ -252,7 +266,7 @@ class Hold(Resource):
     def _stop_holding(self) -> Claim | None:
         """Returns the claim if the caller must send the release."""
         self._log_loss()  # The application's thread may have noticed the loss first.
-        if self._is_stopped or not (self._is_held and self.claim):
+        if self._is_stopped or self._loss == _LAPSED or not (self._is_held and self.claim):
             self.abandon()
             return None
         self._is_stopped = self.is_released = True
@@ -266,7 +280,7 @@ class Hold(Resource):
             token = (await send("locks/downgrade", _downgrade(claim)))["token"] if claim.is_downgrading else claim.token
             await send("locks/release", {**request, "token": token})
 
-        request: Json = {"lock": self.name, "successor": self._successor}
+        request: Json = {"lock": self.name, "successor": self._successor, **claim.lease.reason_field(self.failure)}
         write, must_repeat, is_confirmed = Write(), False, False
         try:
             await self._finish_downgrade(claim, deadline)
@@ -292,6 +306,9 @@ class Candidacy(Hold):
     is_asked_to_resign = False
     on_resign: Callable[[], object] | None = None
     _watch: _ElectionWatch | None = None
+
+    def is_interrupted(self) -> bool:
+        return self.is_asked_to_resign
 
     async def _open(self, deadline: float) -> None:
         await super()._open(deadline)

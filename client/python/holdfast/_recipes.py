@@ -24,10 +24,6 @@ class Term(Candidacy):
     def safe_for(self) -> float:
         return 0 if self.is_interrupted() else super().safe_for()
 
-    def is_over(self) -> bool:
-        """True if the work has had a reason to stop, even if the signal has not been delivered yet."""
-        return self.is_interrupted() or self.core.is_closed or bool(self._find_loss())
-
     def _on_holder(self, holder: Json) -> None:
         super()._on_holder(holder)
         if self.is_asked_to_resign:

@@ -238,6 +238,10 @@ class Registrar(Resource):
     def on_dropped(self) -> None:
         """The instance stays registered until the client is closed."""
 
+    def on_client_closed(self) -> None:
+        self.failure = self.failure or self.core.failure
+        self.stop()
+
     def stop(self, deadline: float | None = None) -> None:
         self.end = self.end or rejected("closed", "the registration is closed")
         self.is_registered = False
@@ -255,7 +259,8 @@ class Registrar(Resource):
 
     async def _deregister(self, lease: Lease, deadline: float | None) -> None:
         """An instance that disappears only with its lease counts as lost, and may keep receiving traffic."""
-        request, must_repeat = {**self._names, "lease": lease.id, **lease.next_order()}, False
+        request = {**self._names, "lease": lease.id, **lease.next_order(), **lease.reason_field(self.failure)}
+        must_repeat = False
         try:
             if self._may_be_registered:
                 call = partial(self.core.transport.call, "registry/deregister", deadline=deadline, write=Write())

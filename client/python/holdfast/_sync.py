@@ -88,6 +88,7 @@ class _Closing(Handle[R], Blocking):
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._resource.record_error(error)
         self._close(in_block=True)
 
     def _close(self, in_block: bool) -> None:
@@ -135,10 +136,17 @@ class Lock(BaseLock, _Closing[Hold]):
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         try:
-            self._close(in_block=True)
+            super().__exit__(kind, error, traceback)
         except LockLostError:
             if replaces(error):
                 raise
+
+    def _supervise(self: L, name: str, work: Callable[[L], T]) -> T:
+        try:
+            return _require_finished(name, work(self))
+        except BaseException as error:
+            self._resource.record_error(error)
+            raise
 
     def _release_quietly(self) -> None:
         """Only logs a failure, which must not replace the result of finished work."""
@@ -263,6 +271,7 @@ class Client(BaseClient, Blocking):
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._core.begin_close(error)
         self.close()
 
     def close(self) -> None:
@@ -385,7 +394,7 @@ class Client(BaseClient, Blocking):
             try:
                 campaigns.elected()
                 if leadership.is_safe():
-                    result = _require_finished("work", work(leadership))
+                    result = leadership._supervise("work", work)
                     if not term.is_over():
                         return result
             except Exception as error:
@@ -414,7 +423,7 @@ class Client(BaseClient, Blocking):
                 return outcome
             raise
         try:
-            _require_finished("job", job(lock))
+            lock._supervise("job", job)
         finally:
             lock._release_quietly()
         return "ran"

@@ -11,8 +11,8 @@ from typing import TypeVar
 
 from ._clock import now
 from ._connection import Connection
-from ._errors import (STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid,
-                      is_transient, rejected, unavailable)
+from ._errors import (STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
+                      code_of, invalid, is_transient, rejected, unavailable)
 from ._login import Login
 from ._members import FIRST_EVENT_TIMEOUT, Loan, Members, SilentStreamError, Use
 from ._model import Json
@@ -136,6 +136,9 @@ class Transport:
                     if not write.is_repeatable:
                         raise
             except RejectedError as error:
+                if "reason" in request and error.code in UNSUPPORTED_CODES:  # A reason must never keep a lock held.
+                    request = {name: value for name, value in request.items() if name != "reason"}
+                    continue
                 failure = error
                 is_ambiguous = write and write.is_ambiguous
                 if not is_transient(error) and not (is_ambiguous and error.code in ("disk_full", "limit_exceeded")):

@@ -65,6 +65,7 @@ class _Closing(Handle[R], Asynchronous):
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._resource.record_error(error)
         await self._close(in_block=True)
 
     async def _close(self, in_block: bool) -> None:
@@ -180,7 +181,7 @@ class Lock(BaseLock, _Closing[Hold]):
         is_own_cancellation = self._block and self._block.leave() and isinstance(error, asyncio.CancelledError)
         self._block = self._resource.on_signal = None
         try:
-            await self._close(in_block=True)
+            await super().__aexit__(kind, error, traceback)
         except LockLostError:
             if is_own_cancellation or replaces(error):
                 raise
@@ -191,10 +192,16 @@ class Lock(BaseLock, _Closing[Hold]):
         The work has its own task, so it cannot swallow the caller's cancellation or confuse it with the signal.
         """
         async def run() -> T:
-            result = work(self)
-            return cast(T, await result if inspect.isawaitable(result) else result)
+            try:
+                result = work(self)
+                return cast(T, await result if inspect.isawaitable(result) else result)
+            except BaseException as error:
+                if not cancellation:
+                    self._resource.record_error(error)
+                raise
 
-        task, cancellation = asyncio.create_task(run()), None
+        cancellation: asyncio.CancelledError | None = None
+        task = asyncio.create_task(run())
         block = _Block(task)
         self._resource.on_signal = block.interrupt
         if not self.is_safe():
@@ -321,6 +328,7 @@ class Client(BaseClient, Asynchronous):
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._core.begin_close(error)
         await self.close()
 
     async def close(self) -> None:

@@ -230,6 +230,11 @@ class Adapter:
             await result(task.join() if isinstance(task, threading.Thread) else task)
         return errors
 
+    async def release(self, request):
+        if "failure" in request:
+            self.handles[request["handle"]].mark_failed(request["failure"])
+        await self.leave(request)
+
     async def is_safe(self, request):
         return {"safe": self.handles[request["handle"]].is_safe()}
 
@@ -383,7 +388,7 @@ class SyncAdapter(Adapter):
                 break
         self.complete(self.end_work(finish.get()))
 
-    async def release(self, request):
+    async def leave(self, request):
         handle = self.handles[request["handle"]]
         if isinstance(handle, holdfast.Lock):
             handle.__exit__(None, None, None)
@@ -468,7 +473,7 @@ class AsyncAdapter(Adapter):
         if cancellation:
             raise cancellation
 
-    async def release(self, request):
+    async def leave(self, request):
         if request["handle"] not in self.blocks:
             return await self.handles[request["handle"]].close()
         task, leave = self.blocks[request["handle"]]
