@@ -1,13 +1,14 @@
 // Ref: docs/internals/client-protocol.md, "Renewing leases" and "Ordering the requests of a lease".
 import type { Claim } from "./claim.js";
-import { hasCode } from "./errors.js";
+import { hasCode, UnknownOutcomeError } from "./errors.js";
+import type { Reason } from "./reason.js";
 import type { Instant } from "./time.js";
 import { Scope, Waiters } from "./waiting.js";
 import type { Belief, Verdict } from "./wire.js";
 
 /** The rest of the TTL covers the difference between the clock rates of the client and the leader. */
 const SAFE_SHARE = 0.9;
-/** The feature level from which the cluster accepts `sequence` and `claims`. */
+/** The feature level from which the cluster accepts `sequence`, `claims` and `reason`. */
 const ORDER_LEVEL = 12;
 
 /** One lease's part of a renewal and its response. */
@@ -34,6 +35,8 @@ export class Lease {
   lastRenewal: Renewal | undefined;
   /** The number of acquisitions or registry requests that have used this lease. */
   requests = 0;
+  /** The reason to send with the revocation. */
+  revocationReason: Reason | undefined;
 
   readonly #granted: Instant;
 
@@ -60,7 +63,10 @@ export class Lease {
   safeMs(): number {
     const leftMs = SAFE_SHARE * this.ttlMs - this.confirmed.elapsedMs();
     // A late renewal must not revive a held lock.
-    if (leftMs <= 0 && this.claim?.state === "held") this.end("its lease could not be renewed in time");
+    if (leftMs <= 0 && this.claim?.state === "held" && !this.ended.aborted) {
+      this.revocationReason = { kind: "lostContact" };
+      this.end("its lease could not be renewed in time");
+    }
     return this.ended.aborted ? 0 : Math.max(leftMs, 0);
   }
 
@@ -81,6 +87,21 @@ export class Lease {
     const result = await send();
     this.level = 0; // Only this success shows that no other field has caused the rejection.
     return result;
+  }
+
+  /**
+   * Repeats a request without its reason if the cluster rejects the field. `send` must use the same Call
+   * both times, so that the repetition knows about an ambiguous attempt.
+   */
+  async sendWithReason<T>(reason: Reason | undefined, send: (reason?: Reason) => Promise<T>): Promise<T> {
+    if (!reason || !this.isOrdered) return send();
+    try {
+      return await send(reason);
+    } catch (error) {
+      // After an ambiguous attempt, the rejection is the cause of the error.
+      if (!rejectsSequence(error instanceof UnknownOutcomeError ? error.cause : error)) throw error;
+    }
+    return send();
   }
 
   /** Responses can arrive in any order, and can describe a belief that has changed since. */
@@ -107,7 +128,7 @@ export class Lease {
   }
 }
 
-/** True for the errors of a cluster below feature level 12 when a request has a `sequence`. */
+/** True for the errors of a cluster below feature level 12 when a request has a `sequence` or a `reason`. */
 export function rejectsSequence(error: unknown): boolean {
   return hasCode(error, "not_enabled", "invalid_argument");
 }

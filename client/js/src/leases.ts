@@ -51,7 +51,8 @@ export class Leases {
     lease.end();
     const limits = (): Limits =>
       ({ signal: this.#lifetime.stopped, deadline: now() + Math.max(lease.ttlMs, 1000) });
-    const revoke = (): Promise<object> => this.#rpc.call("leases/revoke", { lease: lease.id }, limits());
+    const revoke = (): Promise<object> => lease.sendWithReason(lease.revocationReason,
+      (reason) => this.#rpc.call("leases/revoke", { lease: lease.id, reason }, limits()));
     this.#lifetime.cleanUp(first ? first(limits()).then(revoke, revoke) : revoke());
   }
 

@@ -9,6 +9,7 @@ import {
   fencedRequest, type Step, toTransactionResult, type Transaction, type TransactionResult,
 } from "./keys.js";
 import type { Lease } from "./lease.js";
+import { failed, type Reason, reasonFor } from "./reason.js";
 import { type Call, idempotent } from "./rpc.js";
 import { after, keepAlive } from "./time.js";
 import type { CallOptions } from "./types.js";
@@ -37,6 +38,7 @@ export class Lock implements AsyncDisposable {
   readonly #work: Scope;
   readonly #unlinkLease: () => void;
   #loss: LockLostError | undefined;
+  #reason: Reason | undefined;
   #release: Promise<void> | undefined;
   #cancelTimer = ignore;
   #keepsClientOpen = true;
@@ -107,6 +109,14 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
+   * Makes the release report that the work has failed, with the first 200 bytes of `text`. The call sends
+   * no request and never throws. The last text takes precedence, also over an error of the work.
+   */
+  markFailed(text: string): void {
+    this.#reason = failed(text);
+  }
+
+  /**
    * Releases the lock, or rejects with LockLostError if the lock was lost. Further calls have the same
    * result. The signal ends only the caller's wait, and the release continues. After a timeout, the call
    * rejects, and the client repeats the release in the background for one TTL.
@@ -122,9 +132,16 @@ export class Lock implements AsyncDisposable {
     return this.release();
   }
 
+  /** @internal Records an error as the reason of the release, unless the work was signalled to stop. */
+  async runWork<T>(work: () => T | Promise<T>): Promise<PromiseSettledResult<T>> {
+    const outcome = await outcomeOf(work);
+    if (outcome.status === "rejected" && !this.signal.aborted) this.#reason ??= reasonFor(outcome.reason);
+    return outcome;
+  }
+
   /** @internal Runs the work and then releases the lock. A loss takes precedence over the work's error. */
   async runAndRelease<T>(work: () => T | Promise<T>): Promise<T> {
-    const outcome = await outcomeOf(work);
+    const outcome = await this.runWork(work);
     try {
       await this.releaseAfterWork();
     } catch (loss) {
@@ -197,7 +214,8 @@ export class Lock implements AsyncDisposable {
 
   async #sendRelease(call: Call): Promise<void> {
     if (this.#claim.isDowngrading) await this.#sendDowngrade(call);
-    await this.#core.rpc.call("locks/release", { lock: this.name, token: this.token }, call);
+    await this.#lease.sendWithReason(this.#reason,
+      (reason) => this.#core.rpc.call("locks/release", { lock: this.name, token: this.token, reason }, call));
   }
 
   #checkLease(): void {

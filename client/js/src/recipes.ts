@@ -8,7 +8,7 @@ import {
 import { Lock } from "./lock.js";
 import { now } from "./time.js";
 import * as check from "./validate.js";
-import { ignore, type Limits, onAbort, outcomeOf, Scope } from "./waiting.js";
+import { ignore, type Limits, onAbort, Scope } from "./waiting.js";
 import type { Responses } from "./wire.js";
 
 export interface LeadOptions extends Omit<CampaignOptions, "waitMs"> {
@@ -82,7 +82,7 @@ async function serveTerm<T>(core: Core, leadership: Leadership, term: Scope,
   work: (leadership: Leadership) => T | Promise<T>): Promise<{ value: T } | undefined> {
   const { name, signal } = leadership;
   onAbort(leadership.askedToResign, () => { term.abort(); });
-  const outcome = await outcomeOf(() => {
+  const outcome = await leadership.runWork(() => {
     signal.throwIfAborted();
     return work(leadership);
   });
@@ -117,12 +117,10 @@ export async function runOnce(core: Core, name: string, run: string, job: (lock:
     if (error instanceof UnknownOutcomeError) return "unknown";
     throw error;
   }
-  try {
-    await job(lock);
-    return "ran";
-  } finally {
-    await lock.releaseAfterWork().catch(ignore);
-  }
+  const outcome = await lock.runWork(() => job(lock));
+  await lock.releaseAfterWork().catch(ignore);
+  if (outcome.status === "rejected") throw outcome.reason;
+  return "ran";
 }
 
 /** @internal Writes a key under a lease of its own, which is never renewed. */

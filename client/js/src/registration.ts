@@ -6,6 +6,7 @@ import {
   registerChecks, type RegisterOptions,
 } from "./instance.js";
 import { Lease } from "./lease.js";
+import { failed, type Reason } from "./reason.js";
 import { idempotent } from "./rpc.js";
 import { Instant, keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
@@ -57,6 +58,7 @@ export class Registration implements AsyncDisposable {
   #answeredAt = 0;
   /** The `sequence` of the last request that succeeded, or 0 if that request had none. */
   #applied = 0;
+  #reason: Reason | undefined;
   #removal: Promise<void> | undefined;
 
   private constructor(core: Core, service: string, options: RegisterOptions) {
@@ -145,6 +147,14 @@ export class Registration implements AsyncDisposable {
     });
   }
 
+  /**
+   * Makes the deregistration report that the instance has failed, with the first 200 bytes of `text`.
+   * The call sends no request, never throws, and does not change the health.
+   */
+  markFailed(text: string): void {
+    this.#reason = failed(text);
+  }
+
   /** Removes the instance. The options limit only the caller's wait, and the removal continues. */
   async deregister(options: CallOptions = {}): Promise<void> {
     check.fields("the options", options, check.callChecks);
@@ -186,9 +196,12 @@ export class Registration implements AsyncDisposable {
   }
 
   /** The sequence number keeps a late copy of the request from undoing a newer request. */
-  #send<M extends Write>(method: M, request: object, limits: Limits): Promise<Responses[M]> {
+  #send<M extends Write>(method: M, request: object, limits: Limits, why?: Reason): Promise<Responses[M]> {
     return this.#lease.sendOrdered(this.#lease.nextSequence(), async (sequence) => {
-      const response = await this.#core.rpc.call(method, { ...request, sequence }, idempotent(limits));
+      const call = idempotent(limits);
+      // A cluster that rejects `sequence` also rejects `reason`.
+      const response = await this.#lease.sendWithReason(sequence === undefined ? undefined : why,
+        (reason) => this.#core.rpc.call(method, { ...request, sequence, reason }, call));
       this.#answeredAt = now();
       this.#applied = sequence ?? 0;
       return response;
@@ -317,7 +330,7 @@ export class Registration implements AsyncDisposable {
     const limits = this.#core.limits(lifetime.stopped);
     try {
       await this.#turn.run(limits, rpc.timedOut, () =>
-        this.#send("registry/deregister", { ...this.#name, lease: this.#lease.id }, limits));
+        this.#send("registry/deregister", { ...this.#name, lease: this.#lease.id }, limits, this.#reason));
     } catch (error) {
       if (!hasCode(error, ...MISSING)) throw error;
     } finally {

@@ -126,8 +126,9 @@ const operations = {
 
   close: () => client.close(),
 
-  async release({ handle }) {
+  async release({ handle, failure }) {
     const target = handles.get(handle);
+    if (failure !== undefined) target.markFailed(failure);
     cancellations.delete(handle);
     await (target.release ?? target.deregister ?? target.close).call(target);
   },
