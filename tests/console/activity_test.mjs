@@ -13,20 +13,23 @@ const { register, consul, holdConsulLock } = incidentFixtures(cluster);
 const { hold } = lockFixtures(cluster);
 const mark = (service, id, health, note = "") => cluster.call("registry/mark", { service, id, health, note });
 
-test("one timeline shows every kind of event live, and its filter is part of the URL", async (t) => {
+test("every kind of event is shown live, incidents first, and the filter is part of the URL", async (t) => {
   const page = await openPage(t, cluster, "#/activity", { timezoneId: "Asia/Kolkata" });
-  await expectText(rowsOf(page, "Events").first(), /UTC\+05:30 .* Cluster leader elected .* n1/);
+  await expectText(rowsOf(page, "Events").first(), /UTC\+05:30 .* Cluster leader elected .* n1 the cluster started/);
   await put(cluster, "app/color", "blue");
   await register("web", "web-1");
   await mark("web", "web-1", "critical", `GET /health: 503\n${MARKUP}`);
   await cluster.call("leases/revoke", { lease: (await hold("deploy", MARKUP)).lease });
   await consul(`session/destroy/${await holdConsulLock("jobs/report", "reporter")}`);
   await cluster.cli("del", "app/color");
-  await expectText(rowsOf(page, "Events").first(), /Deleted Client request app\/color/);
+  for (const count of ["1", "2", "3"]) await put(cluster, "app/count", count);
+  await expectText(rowsOf(page, "Key changes").first(), /Written .* app\/count Revision \d+ 3 changes since/);
+  await expectText(rowsOf(page, "Key changes").nth(1), /Deleted Client request app\/color/);
+  await expectText(rowsOf(page, "Events").first(), /Lock lost .* jobs\/report/);
   assert.equal(await page.getByText("GET /health").innerText(), `GET /health: 503\n${MARKUP}`);
   await expectText(
-    page.getByRole("list", { name: "Completeness" }),
-    /^Services: .* Locks: .* Keys: .* Cluster: /,
+    page.getByRole("list", { name: "Completeness" }).first(),
+    /^Services: .* Locks: .* Cluster: .* Policies: /,
   );
   await checkView(page, "activity");
 
@@ -56,7 +59,7 @@ test("one timeline shows every kind of event live, and its filter is part of the
   await expectRows(page, "Events", [/Critical/, /Registered/]);
 
   await link(page, "Reset").click();
-  await rowsOf(page, "Events").filter({ hasText: "Deleted" }).getByRole("link").click();
+  await rowsOf(page, "Key changes").filter({ hasText: "Deleted" }).getByRole("link").click();
   await expectDiff(page, ["blue"], []);
 });
 
@@ -137,8 +140,12 @@ test("a user sees only the events of what the user may read", async (t) => {
   await holdConsulLock("jobs/import", "importer");
   await holdConsulLock("secret/export", "exporter");
   const page = await openPage(t, cluster, "#/activity", { login });
-  await expectText(rowsOf(page, "Events").first(), /jobs\/import/);
+  await expectText(rowsOf(page, "Key changes").first(), /jobs\/import/);
+  await expectText(rowsOf(page, "Events").first(), /Authentication changed Client request Mode on/);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /secret|app\/|web|deploy|Cluster/);
+  await button(page, "Policies").click();
+  await expectText(rowsOf(page, "Events").last(), /Role changed .* ana added/);
+  assert.equal(await rowsOf(page, "Events").getByRole("link").count(), 0);
   await button(page, "Locks").click();
   await expectRows(page, "Events", [/Lock lost .* jobs\/report/]);
   expectFailedRequests(page, /events\/list/);

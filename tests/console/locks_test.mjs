@@ -146,6 +146,10 @@ test("past holders appear on a timeline and in a table, with how each hold ended
     lefts,
     [...lefts].sort((a, b) => a - b),
   );
+  const { token } = (await cluster.call("locks/show", { lock: "backup" })).locks[0].holders[0];
+  await cluster.call("locks/release", { lock: "backup", token, reason: { kind: "failed", text: "exit 3" } });
+  await expectText(rowsOf(page, "Past holders").first(), /db-3 exit 3 .* Failed$/);
+  await expectText(rowsOf(page, "Events").first(), /Holder failed Client failure db-3 exit 3/);
   await checkView(page, "locks-history");
 });
 

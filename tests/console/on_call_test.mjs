@@ -70,7 +70,7 @@ async function whoChangedWhat(page) {
   await eventually(async () => {
     // A slow machine may not search all events within the time limit of one page.
     if (await page.getByText("Choose Older to continue").isVisible()) await button(page, "Older").click();
-    assert.equal(await rowsOf(page, "Events").filter({ hasText: "shop/" }).count(), 3);
+    assert.equal(await rowsOf(page, "Key changes").filter({ hasText: "shop/" }).count(), 3);
   }, 2 * TIMEOUT_MS);
 }
 

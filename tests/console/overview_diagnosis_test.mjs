@@ -1,7 +1,7 @@
 // The Overview view of a single member. Rare conditions are added to the member's real responses.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MARKUP, checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import { MARKUP, checkView, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
 
 const cluster = await startCluster();
 const { status } = await cluster.call("cluster/status");
@@ -97,34 +97,21 @@ test("markup in a member's fields and in an unknown condition is shown as text",
   assert.equal(await page.getByLabel("New leader").inputValue(), MARKUP);
 });
 
-test("percentiles cover the latest interval, and exclude monitoring and restarts", async (t) => {
-  const page = await openPage(t, cluster);
-  let scrapes = 0;
-  let restarts = 0;
-  let restarting = false;
-  const bucket = (method, le, count) =>
-    `holdfast_call_duration_seconds_bucket{method="${method}",le="${le}"} ${count}\n`;
-  await page.route("**/metrics", (route) => {
-    scrapes++;
-    if (restarting) restarts++;
-    const body =
-      `process_start_time_seconds ${restarts}\n` +
-      bucket("put", 0.004, 5000 + 50 * scrapes) +
-      bucket("put", 0.104, 5000 + 100 * scrapes) +
-      bucket("put", "+Inf", 5000 + 100 * scrapes) +
-      bucket("show_status", "+Inf", 100 * scrapes);
-    return route.fulfill({ body });
-  });
+test("the charts show the member's history when they open", async (t) => {
+  const page = await openPage(t, cluster, "#/keys");
+  const rates = { requests: [70, 2], errors: [0, 0], commits: [0, 0] };
+  const json = { ageSeconds: [3500, 1], ...rates, medianMs: [null, 4], p99Ms: [null, 102] };
+  await page.route("**/metrics/traffic", (route) => route.fulfill({ json }));
+  await page.getByRole("link", { name: "Overview" }).click();
+  await page.getByRole("img", { name: "All: between 2/s and 70/s" }).waitFor();
   const legend = page.getByRole("figure").filter({ hasText: "Latency" }).getByRole("definition");
-  await eventually(async () => assert.deepEqual(await legend.allTextContents(), ["4 ms", "102 ms"]));
-  restarting = true;
-  await eventually(async () => assert.deepEqual(await legend.allTextContents(), ["–", "–"]));
+  assert.deepEqual(await legend.allTextContents(), ["4 ms", "102 ms"]);
 });
 
 test("the verdict does not depend on /metrics, which a proxy may block", async (t) => {
   const page = await openPage(t, cluster);
-  expectFailedRequests(page, /\/metrics$/);
-  await page.route("**/metrics", (route) => route.fulfill({ status: 403 }));
-  await page.getByText("/metrics cannot be read").waitFor();
+  expectFailedRequests(page, /\/metrics/);
+  await page.route(/\/metrics/, (route) => route.fulfill({ status: 403 }));
+  await page.getByText("/metrics/traffic cannot be read").waitFor();
   await verdict(page, "The cluster is healthy");
 });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import { expectText } from "./page_text.mjs";
 
 const cluster = await startCluster({ size: 3, options: ["--election-timeout", "3s"] });
 
@@ -35,7 +36,7 @@ test("a healthy cluster shows its members, totals and traffic", async (t) => {
     await cell(page, follower, text);
   }
   assert.match(await row(page, follower).innerText(), /\d KiB.*history.*\d.* of \d/s);
-  await page.getByRole("img", { name: /^Requests to n1.*All: between 0\/s/ }).waitFor();
+  await page.getByRole("img", { name: /^Requests to n1.*All: between / }).waitFor();
 
   await eventually(async () => {
     await cluster.call("config/put", { put: { key: "a", value: "1" } });
@@ -48,7 +49,7 @@ test("a healthy cluster shows its members, totals and traffic", async (t) => {
       assert.equal(await page.getByRole("img", { name }).count(), 1, String(name));
     }
   });
-  assert.match(await page.locator(".stats").innerText(), /Native locks held\s.*Keys\s+1\s/is);
+  await expectText(page.locator(".stats"), /Native locks held .*Keys 1 /i);
   await checkView(page, "overview");
 });
 

@@ -34,7 +34,9 @@ test("the overview lists current problems until they are resolved, but no orderl
     { lock: "ledger", owner: MARKUP },
   ]);
   await register("search", "search-1", { health: "critical" });
-  await lose(["basket", "basket-3"], ["payments", "pay-1"]);
+  await lose(["basket", "basket-3"]);
+  const crash = { lease: await register("payments", "pay-1"), reason: { kind: "failed", text: "signal 9" } };
+  await cluster.call("registry/deregister", { service: "payments", id: "pay-1", ...crash });
   await page.getByRole("heading", { name: "4 problems need attention" }).waitFor();
   await expectProblems(page, [
     "Possible deadlock on ledger, accounts",
@@ -54,8 +56,9 @@ test("the overview lists current problems until they are resolved, but no orderl
   ]);
   await checkView(page, "services-lost");
   await link(page, "payments").click();
+  await expectRows(page, "Events", [/Instance failed Client failure pay-1 signal 9/, /Registered/]);
   await runShownCommand(cluster, page.locator(".notice"));
-  await register("basket", "basket-3");
+  await register("basket", "basket-4");
   await cluster.call("registry/mark", { service: "search", id: "search-1" });
   await release(held);
   await link(page, "Overview").click();

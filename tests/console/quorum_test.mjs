@@ -90,7 +90,7 @@ test("the console works through the loss of the quorum and its return", async (t
     await submitToken(other, ` ${ana.token} `);
     await other.getByRole("heading", { name: "shop/" }).waitFor();
     await link(other, "Activity").click();
-    await expectRows(other, "Events", [/shop\/leader/, /shop\/database/, /shop\/database/]);
+    await expectRows(other, "Key changes", [/shop\/leader/, /shop\/database/, /shop\/database/]);
     await goTo(other, "#/keys/bank/secret");
     await other.getByText("You have no permission to read this key").waitFor();
   });

@@ -1,16 +1,8 @@
 // The controls that select events.
 import { useLayoutEffect, useState } from "preact/hooks";
-import { can } from "../api";
 import { KIND_LABELS } from "../events";
 import { Button, Field, formatTime, formatZone, href, navigate, Segmented } from "../ui";
-import { NAMES, parseTime, RANGES, type Selection, selectionHref } from "./selection";
-
-const KINDS = [
-  { value: "service", needs: ["services"] },
-  { value: "lock", needs: ["locks", "keys"] },
-  { value: "key", needs: ["keys"] },
-  { value: "cluster", needs: ["cluster"] },
-] as const;
+import { NAMES, parseTime, RANGES, readableKinds, type Selection, selectionHref } from "./selection";
 
 /** Returns the value of a datetime-local input, which is in the browser's time zone. */
 function toInput(time: string): string {
@@ -34,7 +26,6 @@ export function Filters({ selection }: { selection: Selection }) {
     apply({});
   };
 
-  const kinds = KINDS.filter(({ needs }) => needs.some((kind) => can("read", kind)));
   const text = (field: keyof Selection, label: string) => (
     <Field key={field} label={label}>
       <input
@@ -66,7 +57,7 @@ export function Filters({ selection }: { selection: Selection }) {
           value={selection.kind}
           options={[
             { value: "", label: "All" },
-            ...kinds.map(({ value }) => ({ value, label: KIND_LABELS[value] })),
+            ...readableKinds().map((value) => ({ value, label: KIND_LABELS[value] })),
           ]}
           onChange={(kind) => apply({ kind })}
         />

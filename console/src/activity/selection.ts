@@ -1,4 +1,5 @@
 // The Activity view's filter, which is kept in the URL.
+import { can } from "../api";
 import type { EventFilter, EventKind } from "../events";
 import { KIND_LABELS } from "../events";
 import { href } from "../ui";
@@ -21,6 +22,18 @@ export const NAMES = [
   { field: "lock", kind: "lock", label: "Lock" },
   { field: "prefix", kind: "key", label: "Key prefix" },
 ] as const;
+
+/** A filter that names any other kind is denied. The locks of Consul's API are keys. */
+export function readableKinds(): EventKind[] {
+  const readable: Record<EventKind, boolean> = {
+    service: can("read", "services"),
+    lock: can("read", "locks") || can("read", "keys"),
+    key: can("read", "keys"),
+    cluster: can("read", "cluster"),
+    policy: true,
+  };
+  return (Object.keys(readable) as EventKind[]).filter((kind) => readable[kind]);
+}
 
 /** Returns undefined unless the text is a time after 1970. */
 export function parseTime(text: string): number | undefined {

@@ -1,8 +1,9 @@
 // A page of events as a table.
 import type { ComponentChildren } from "preact";
 import { type Bytes, fromBytes, toBytes } from "../api";
-import { Age, Badge, formatName, formatText, formatTime, href, hrefOfKey, Table } from "../ui";
+import { Age, Badge, formatLine, formatName, formatText, formatTime, href, hrefOfKey, Table } from "../ui";
 import type { Event } from "./pages";
+import { isKeyChange, type Row, rowsOf } from "./rows";
 import { causeOf, wordingOf } from "./wording";
 
 export interface Presentation {
@@ -12,35 +13,28 @@ export interface Presentation {
   own?: string;
   /** The folder whose page shows the table. Its name is left out of the keys. */
   folder?: Bytes;
+  /** An action needs a row for each event, so changes of keys are not folded then. */
   action?: ((event: Event) => ComponentChildren) | undefined;
 }
 
 interface Props extends Presentation {
+  label: string;
   events: Event[];
   empty: string;
 }
 
-export function EventTable({ events, empty, action, ...presentation }: Props) {
-  // Events have no IDs. Stable row keys keep the focus and the selection while new events arrive.
-  const seen = new Map<string, number>();
-  const rowKey = ({ type, revision, name, key, id }: Event) => {
-    const fields = JSON.stringify([type, revision, name, key, id]);
-    seen.set(fields, (seen.get(fields) ?? 0) + 1);
-    return `${fields}${seen.get(fields)}`;
-  };
-  const rows = events.map((event) => ({ event, key: rowKey(event) }));
-  type Row = (typeof rows)[number];
+export function EventTable({ label, events, empty, action, ...presentation }: Props) {
   return (
     <Table
-      label="Events"
-      rows={rows}
+      label={label}
+      rows={rowsOf(events, !action)}
       rowKey={({ key }) => key}
       rowTone={({ event }) => (wordingOf(event).tone === "bad" ? "bad" : undefined)}
       empty={empty}
       columns={[
         { header: "Time", cell: ({ event }) => <Time event={event} /> },
         { header: "Event", cell: ({ event }) => <Type event={event} /> },
-        { header: presentation.subject, cell: ({ event }) => <Subject event={event} {...presentation} /> },
+        { header: presentation.subject, cell: (row) => <Subject row={row} {...presentation} /> },
         { header: "User", cell: ({ event }) => <User event={event} /> },
         ...(action ? [{ header: "", cell: ({ event }: Row) => action(event) }] : []),
       ]}
@@ -79,8 +73,9 @@ function User({ event: { user } }: { event: Event }) {
   return user === "" ? <span class="muted">–</span> : <bdi class="events-user">{formatName(user)}</bdi>;
 }
 
-function Subject({ event, own, folder = "" }: Presentation & { event: Event }) {
+function Subject({ row: { event, folded }, own, folder = "" }: Presentation & { row: Row }) {
   const wording = wordingOf(event);
+  const sinceMs = Number(folded?.at(-1)?.timeMs ?? 0);
   return (
     <div class="events-subject">
       {event.name !== own && <Name event={event} folder={folder} />}
@@ -90,14 +85,22 @@ function Subject({ event, own, folder = "" }: Presentation & { event: Event }) {
           <bdi class="mono">{formatName(event.id)}</bdi>
         </div>
       )}
+      {event.reason && (
+        <div>
+          <bdi>{formatLine(event.reason)}</bdi>
+        </div>
+      )}
       {event.detail !== "" && (
         <div class="lines muted small">
           {wording.detail && `${wording.detail} `}
           <bdi>{formatText(event.detail)}</bdi>
         </div>
       )}
-      {event.type.startsWith("key") && event.type !== "keyLockLost" && (
-        <div class="muted small">Revision {event.revision}</div>
+      {isKeyChange(event) && <div class="muted small">Revision {event.revision}</div>}
+      {folded && (
+        <div class="small">
+          {folded.length} changes{sinceMs > 0 && ` since ${formatTime(sinceMs)}`}
+        </div>
       )}
     </div>
   );
@@ -105,7 +108,7 @@ function Subject({ event, own, folder = "" }: Presentation & { event: Event }) {
 
 function Name({ event, folder }: { event: Event; folder: Bytes }) {
   const { kind } = wordingOf(event);
-  if (kind === "cluster") return <bdi>{formatName(event.name)}</bdi>;
+  if (kind === "cluster" || kind === "policy") return <bdi>{formatName(event.name)}</bdi>;
   const link = (target: string, text: string) => (
     <a class="mono" href={target}>
       <bdi>{text}</bdi>

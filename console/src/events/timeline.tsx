@@ -9,6 +9,7 @@ import "./events.css";
 
 interface Props extends Presentation {
   filter: EventFilter;
+  title?: string;
   /** The number of events on a page. */
   limit?: number;
   /** Further contents of the card's head. */
@@ -20,7 +21,7 @@ export function Timeline(props: Props) {
   return <PagedEvents key={JSON.stringify(props.filter)} {...props} />;
 }
 
-function PagedEvents({ filter, limit = 20, actions, ...presentation }: Props) {
+function PagedEvents({ filter, title = "Events", limit = 20, actions, ...presentation }: Props) {
   const pages = usePages();
   const [paused, setPaused] = useState(false);
   const { live, search } = useEvents({ filter, limit, cursor: pages.cursor }, paused);
@@ -42,11 +43,12 @@ function PagedEvents({ filter, limit = 20, actions, ...presentation }: Props) {
   const none = pages.number > 1 ? "There are no older events." : "No events were found.";
   return (
     <div class="events">
-      <Card title="Events" actions={head} flush>
+      <Card title={title} actions={head} flush>
         {search && <Progress search={search} />}
         <Loaded live={search ? { ...live, loading: false, data: search.found } : { ...live, data: items }}>
           {(events) => (
             <EventTable
+              label={title}
               events={events}
               empty={search || next ? "No events were found so far." : none}
               {...presentation}
@@ -56,7 +58,7 @@ function PagedEvents({ filter, limit = 20, actions, ...presentation }: Props) {
         {!search && next && items && items.length < limit && (
           <p class="events-note">The search has not reached the oldest event. Choose Older to continue.</p>
         )}
-        <Pager pages={pages} next={next} of="the events" labels={["Newer", "Older"]} />
+        <Pager pages={pages} next={next} of={`the ${title.toLowerCase()}`} labels={["Newer", "Older"]} />
         {live.data && <Completeness page={live.data} sinceMs={Number(filter.sinceMs ?? 0)} />}
       </Card>
     </div>

@@ -11,6 +11,8 @@ export interface Wording {
   id?: string;
   /** Precedes the event's `detail`. */
   detail?: string;
+  /** Replaces the label if the client failed or lost contact. */
+  failure?: string;
 }
 
 const instance = { kind: "service", id: "Instance" } as const;
@@ -24,20 +26,28 @@ const TYPES: Record<Event["type"], Wording> = {
   maintenanceStarted: { ...instance, label: "Maintenance started", tone: "info", icon: "wrench" },
   maintenanceEnded: { ...instance, label: "Maintenance ended", icon: "wrench" },
   instanceUnlisted: { ...instance, label: "Unlisted", tone: "bad" },
-  instanceDeregistered: { ...instance, label: "Deregistered", icon: "neutral" },
+  instanceDeregistered: { ...instance, label: "Deregistered", icon: "neutral", failure: "Instance failed" },
   instanceExpired: { ...instance, label: "Expired", tone: "bad" },
   lockLost: { ...holder, label: "Lock lost", tone: "bad" },
+  lockReleased: { ...holder, label: "Released", failure: "Holder failed" },
   lockUnlocked: { ...holder, label: "Unlocked", tone: "warn", icon: "unlock" },
   leaderElected: { ...holder, label: "Leader elected", tone: "info", icon: "leader" },
-  leaderResigned: { ...holder, label: "Leader resigned", icon: "leader" },
+  leaderResigned: { ...holder, label: "Leader resigned", icon: "leader", failure: "Leader failed" },
   keyLockLost: { kind: "key", id: "Consul session", detail: "Node", label: "Lock lost", tone: "bad" },
   clusterLeaderElected: { kind: "cluster", label: "Cluster leader elected", tone: "info", icon: "leader" },
   memberAdded: { kind: "cluster", label: "Member added", icon: "plus" },
   memberPromoted: { kind: "cluster", label: "Member promoted", icon: "arrow" },
   memberRemoved: { kind: "cluster", label: "Member removed", tone: "warn" },
+  memberUnreachable: { kind: "cluster", label: "Member unreachable", tone: "bad" },
+  memberReturned: { kind: "cluster", label: "Member returned", tone: "ok" },
   clusterRestored: { kind: "cluster", label: "Cluster restored", tone: "warn", icon: "history" },
   keyPut: { kind: "key", label: "Written", icon: "edit" },
   keyDeleted: { kind: "key", label: "Deleted", tone: "warn", icon: "trash" },
+  userChanged: { kind: "policy", label: "User changed", icon: "user" },
+  roleChanged: { kind: "policy", label: "Role changed", icon: "user" },
+  authChanged: { kind: "policy", detail: "Mode", label: "Authentication changed", tone: "info" },
+  quotaChanged: { kind: "policy", label: "Quota changed", icon: "usage" },
+  ruleChanged: { kind: "policy", label: "Rule changed", icon: "edit" },
 };
 
 const CAUSES: Record<Event["cause"], string> = {
@@ -50,6 +60,8 @@ const CAUSES: Record<Event["cause"], string> = {
   check: "Health check",
   deadline: "Deadline passed",
   cluster: "Automatic",
+  failed: "Client failure",
+  lostContact: "Lost contact",
 };
 
 export const KIND_LABELS: Record<EventKind, string> = {
@@ -57,11 +69,14 @@ export const KIND_LABELS: Record<EventKind, string> = {
   lock: "Locks",
   key: "Keys",
   cluster: "Cluster",
+  policy: "Policies",
 };
 
 /** Behind a load balancer, a member of a newer version may report a type that this console does not know. */
-export function wordingOf({ type }: Event): Wording {
-  return TYPES[type] ?? { label: type, kind: "cluster" };
+export function wordingOf({ type, cause }: Event): Wording {
+  const wording = TYPES[type] ?? { label: type, kind: "cluster" };
+  if (!wording.failure || (cause !== "failed" && cause !== "lostContact")) return wording;
+  return { ...wording, label: wording.failure, tone: "bad", icon: "bad" };
 }
 
 export function causeOf({ cause }: Event): string {

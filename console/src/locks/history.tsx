@@ -1,16 +1,18 @@
 // The past holders of a lock, as a timeline and as a table.
 
 import {
-  Age, Badge, Card, Table, type Tone, formatDuration, formatName, formatTime, formatZone, useNow,
+  Age, Badge, Card, Table, type Tone, formatDuration, formatLine, formatName, formatTime, formatZone, useNow,
 } from "../ui";
 import { Owner, Unlocked, ownerName } from "./parts";
 import type { Lock, PastHolder, Report } from "./report";
 import { modeName } from "./summary";
 
-const ENDINGS: Record<PastHolder["ending"], { label: string; tone: Tone }> = {
+const OUTCOMES: Record<PastHolder["ending"] | "failed" | "lostContact", { label: string; tone: Tone }> = {
   released: { label: "Released", tone: "ok" },
   lost: { label: "Lease ended", tone: "warn" },
   freed: { label: "Freed", tone: "bad" },
+  failed: { label: "Failed", tone: "bad" },
+  lostContact: { label: "Lost contact", tone: "bad" },
 };
 const MAX_CURRENT_HOLDERS = 10;
 const TICKS = [0, 0.25, 0.5, 0.75, 1];
@@ -30,6 +32,10 @@ interface Props {
   report: Report;
 }
 
+function outcomeOf({ ending, reason }: PastHolder) {
+  return OUTCOMES[reason && reason.kind !== "finished" ? reason.kind : ending];
+}
+
 export function History({ lock, report }: Props) {
   if (report.past.length === 0) {
     return (
@@ -47,6 +53,11 @@ export function History({ lock, report }: Props) {
         </div>
       )}
       {past.unlockedBy !== "" && <Unlocked holder={past} />}
+      {past.reason?.text && (
+        <div class="small wrap">
+          <bdi>{formatLine(past.reason.text)}</bdi>
+        </div>
+      )}
     </>
   );
   return (
@@ -70,7 +81,7 @@ export function History({ lock, report }: Props) {
           },
           {
             header: "Outcome",
-            cell: ({ ending }) => <Badge tone={ENDINGS[ending].tone}>{ENDINGS[ending].label}</Badge>,
+            cell: (past) => <Badge tone={outcomeOf(past).tone}>{outcomeOf(past).label}</Badge>,
           },
         ]}
       />
@@ -83,7 +94,7 @@ function spansOf({ lock, report }: Props, now: number): Span[] {
     const endedAt = Number(holder.endedMs);
     const grantedAt = endedAt - Number(holder.heldMs);
     const queuedAt = grantedAt - Number(holder.waitedMs);
-    const state = holder.ending === "released" ? "released" : "interrupted";
+    const state = outcomeOf(holder) === OUTCOMES.released ? "released" : "interrupted";
     return { token: String(holder.token), owner: holder.owner, queuedAt, grantedAt, endedAt, state };
   });
   const current = lock.holders.slice(0, MAX_CURRENT_HOLDERS).map(({ token, owner, heldMs }): Span => {
@@ -148,7 +159,7 @@ function Timeline({ lock, report }: Props) {
           <i class="locks-held" /> Held
         </span>
         <span>
-          <i class="locks-held locks-interrupted" /> Held until lost or freed
+          <i class="locks-held locks-interrupted" /> Failed, lost or freed
         </span>
         <span>
           <i class="locks-held locks-current" /> Still held

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { useTheme } from "../ui";
-import { HISTORY_MS, type Point } from "./metrics";
+import type { Point } from "./metrics";
 
 export interface Series {
   label: string;
@@ -80,7 +80,7 @@ function describe({ title, series, format, points }: Props): string {
     if (values.length === 0) return `${label}: no data.`;
     return `${label}: between ${format(Math.min(...values))} and ${format(Math.max(...values))}.`;
   });
-  return `${title} in the last ${HISTORY_MS / 60_000} minutes. ${ranges.join(" ")}`;
+  return `${title} in the last hour. ${ranges.join(" ")}`;
 }
 
 export function Chart(props: Props) {

@@ -7,7 +7,7 @@ import { Health } from "./health";
 import { useIncidents } from "./incidents";
 import { Members } from "./members";
 import { readFullSnapshot, readLocalSnapshot, type Snapshot } from "./snapshot";
-import { Totals, Traffic, useMetrics } from "./traffic";
+import { Totals, Traffic } from "./traffic";
 import { TransferDialog, successorsOf } from "./transfer";
 import "./overview.css";
 
@@ -44,7 +44,6 @@ export function OverviewView() {
     watches: [{ cluster: {} }],
     everyMs: STATUS_INTERVAL_MS,
   });
-  const metrics = useMetrics();
   const incidents = useIncidents();
   const stale = useConnection().state === "unreachable" || live.error !== undefined;
   const subtitle = live.data && (
@@ -64,7 +63,7 @@ export function OverviewView() {
                   {remark}
                 </Notice>
               ))}
-            <Totals live={metrics} incidents={incidents.data} />
+            <Totals incidents={incidents.data} />
             <MembersCard snapshot={snapshot} stale={stale} />
             {!seesAllMembers && (
               <p class="muted small">
@@ -72,7 +71,7 @@ export function OverviewView() {
                 permission <code>read cluster</code>.
               </p>
             )}
-            <Traffic live={metrics} />
+            <Traffic />
           </>
         )}
       </Loaded>

@@ -1,39 +1,17 @@
-// The cluster's totals and traffic, from the serving member's Prometheus metrics.
-import { can, useLive, useSession, type Live } from "../api";
+// The cluster's totals and traffic, from the serving member's metrics.
+import { can, useLive, useSession } from "../api";
 import { Card, Stat, formatCount, formatZone, href, plural } from "../ui";
 import { Chart, type Series } from "./chart";
 import type { Incidents } from "./incidents";
-import {
-  HISTORY_MS, SCRAPE_INTERVAL_MS, parseScrape, pointBetween, type Point, type Scrape,
-} from "./metrics";
+import { readTotals, readTraffic } from "./metrics";
 
-interface Metrics {
-  latest: Scrape;
-  points: Point[];
-}
+const TOTALS_INTERVAL_MS = 2000;
+/** The member adds a point at this interval. */
+const TRAFFIC_INTERVAL_MS = 5000;
 
-const SCRAPE_TIMEOUT_MS = 5000;
-
-/** Outlives the view, so that a visit to another view does not empty the charts. */
-let metrics: Metrics | undefined;
-
-async function scrape(): Promise<Metrics> {
-  const response = await fetch("../metrics", { signal: AbortSignal.timeout(SCRAPE_TIMEOUT_MS) });
-  if (!response.ok) throw new Error(`/metrics returned status ${response.status}`);
-  const latest = parseScrape(await response.text(), Date.now());
-  // An early reload, for example after a reconnection, would yield a rate from very few requests.
-  if (metrics && Math.abs(latest.atMs - metrics.latest.atMs) < SCRAPE_INTERVAL_MS / 2) return metrics;
-  const points = metrics ? [...metrics.points, pointBetween(metrics.latest, latest)] : [];
-  metrics = { latest, points: points.filter((point) => point.atMs > latest.atMs - HISTORY_MS) };
-  return metrics;
-}
-
-export function useMetrics(): Live<Metrics> {
-  return useLive(scrape, [], { everyMs: SCRAPE_INTERVAL_MS });
-}
-
-export function Totals({ live, incidents }: { live: Live<Metrics>; incidents: Incidents | undefined }) {
-  const total = (name: string) => live.data?.latest.totals.get(`holdfast_${name}`) ?? 0;
+export function Totals({ incidents }: { incidents: Incidents | undefined }) {
+  const live = useLive(readTotals, [], { everyMs: TOTALS_INTERVAL_MS });
+  const total = (name: string) => live.data?.get(`holdfast_${name}`) ?? 0;
   const count = (name: string, extra = 0) => (live.data ? formatCount(total(name) + extra) : "–");
   // The metrics omit a service that lost all its instances, but the Services view counts that service.
   const lost = incidents?.services.filter(({ down, listed }) => down && !listed).length ?? 0;
@@ -70,11 +48,12 @@ const formatRate = (perSecond: number) => `${compact.format(Math.round(perSecond
 const formatLatency = (ms: number) =>
   ms < 1000 ? `${compact.format(Math.round(ms * 100) / 100)} ms` : `${compact.format(ms / 1000)} s`;
 
-export function Traffic({ live }: { live: Live<Metrics> }) {
+export function Traffic() {
+  const live = useLive(readTraffic, [], { everyMs: TRAFFIC_INTERVAL_MS });
   const { member } = useSession();
-  const points = live.data?.points ?? [];
+  const points = live.data ?? [];
   const note = live.error
-    ? "Paused: /metrics cannot be read"
+    ? "Paused: /metrics/traffic cannot be read"
     : `Excludes health checks and monitoring. Times are in ${formatZone(Date.now())}.`;
   return (
     <Card title="Traffic" actions={<span class="muted small">{note}</span>}>

@@ -13,8 +13,8 @@ export function LossNotice({ loss }: { loss: Loss }) {
     >
       <p>
         The latest loss was <bdi class="mono wrap">{formatName(lastId)}</bdi> at {formatTime(lastMs)}. The
-        events below show the cause of each loss. A loss is reported until the instance returns or is
-        deregistered.
+        events below show the cause of each loss. A loss is reported until the service has as many healthy
+        instances as before, or until the instance returns or is deregistered.
       </p>
       {can("write", "services", service) && <Command args={commandLine("deregister", [service, lastId])} />}
     </Notice>
