@@ -1,4 +1,8 @@
 # How the tests are built and scheduled.
+# The distribution's Python is the one that scripts/deps installs, and is faster than a typical local build.
+if(NOT DEFINED Python3_EXECUTABLE AND EXISTS /usr/bin/python3)
+  set(Python3_EXECUTABLE /usr/bin/python3)
+endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Larger units compile faster in total, but take longer to rebuild after an edit.

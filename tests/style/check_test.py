@@ -170,6 +170,12 @@ int %s() { return size("a"); }
         self.assertIn("raft/b.cc:6:42: error: 'text' used after it was moved", said)
         self.assertEqual(self.said(files | {"tests/style/exempt.txt": "raft/a.cc\nraft/b.cc\n"}), "")
 
+    def test_a_source_that_has_passed_is_checked_again_when_its_header_changes(self):
+        files = {"raft/a.cc": '#include "raft/a.h"\nint a() { return b(); }\n', "raft/a.h": "#pragma once\nint b();\n"}
+        self.assertEqual(self.said(files), "")
+        for _ in range(2):  # A failure is not remembered.
+            self.assertIn("raft/a.cc:2:18: error", self.said(files | {"raft/a.h": "#pragma once\nint c();\n"}))
+
     def test_errors_and_warnings_of_clang_are_seen_in_every_file(self):
         files = {"raft/a.cc": "int a(int x) { return 1; }\n", "raft/b.cc": "int b() { return y; }\n", "raft/c.cc": "int c() { return 1; }\n",
                  "raft/d.h": "#pragma once\ninline int d() { return e(); }\n"}

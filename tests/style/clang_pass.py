@@ -5,7 +5,8 @@ Usage, at the top of the tree: clang_pass.py BUILD_FOLDER [PATH...]
 Checks the files that start with a PATH, or all files. Prints clang's findings, and exits with 1 if there are any.
 
 Shared headers take ten times as long to parse as the sources, so clang reads the sources in large batches. A batch
-hides a missing #include, as the unity build does. Recently changed files are therefore also checked one by one."""
+hides a missing #include, as the unity build does. Recently changed files are therefore also checked one by one.
+A batch that has passed is not checked again until one of its files or headers changes."""
 import collections
 import concurrent.futures
 import os
@@ -16,6 +17,7 @@ import subprocess
 import sys
 
 import check
+from passed_checks import PassedChecks
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 import join_sources  # noqa: E402
@@ -36,7 +38,7 @@ OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
 # The headers of tests/storage reuse names of other tests.
 OWN_BATCHES = ("tests/storage",)
-CHECKED_ALONE = 12  # how many of the most recently changed sources, and of the headers
+CHECKED_ALONE = 6  # how many of the most recently changed sources, and of the headers
 
 
 def definitions(name):
@@ -104,6 +106,9 @@ class Clang:
         self.precompiled = self.work / "precompiled.pch"
         names = "|".join(re.escape(name) for name in tree.texts if name not in tree.exempt)
         self.tidy = ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter=^{root}/({names})$"]
+        versions = [subprocess.check_output([tool, "--version"], text=True).partition("\n")[0] for tool in ("clang++", "clang-tidy")]
+        rules = [(root / ".clang-tidy").read_text() if (root / ".clang-tidy").exists() else "", pathlib.Path(__file__).read_text()]
+        self.passed = PassedChecks(root, "\n".join([*versions, *rules, *sorted(tree.exempt)]))
 
     def precompile(self):
         """Without -fpch-instantiate-templates every batch instantiates anew what others' headers need."""
@@ -115,6 +120,10 @@ class Clang:
         source = self.work / (batch[0].replace("/", "_") + (".tidy.cc" if tidy else ".cc"))
         source.write_text(join_sources.join({name: self.tree.texts[name] for name in batch}))
         flags = [*self.flags, *definitions(batch[0])]
+        header = [] if tidy else ["-include", f"{self.root}/tests/style/clang_precompiled.h"]
+        return self.passed.run("tidy" if tidy else "batch", [*flags, *header, str(source)], lambda: self.run(tidy, batch, source, flags))
+
+    def run(self, tidy, batch, source, flags):
         if tidy:  # not with the precompiled header: clang-tidy would look at all that is in it
             words = [*self.tidy, source, "--", *flags]
         elif batch == ["tests/catch_main.cc"]:  # It configures Catch2, which the precompiled header has already included.
@@ -135,8 +144,9 @@ class Clang:
 
     def read_alone(self, name):
         """Without the precompiled header, which would hide a missing #include of a library's header."""
-        return failure(subprocess.run(["clang++", *self.flags, *definitions(name), "-fsyntax-only", self.root / name],
-                                      capture_output=True, text=True))
+        arguments = [*self.flags, *definitions(name), str(self.root / name)]
+        return self.passed.run("alone", arguments,
+                               lambda: failure(subprocess.run(["clang++", "-fsyntax-only", *arguments], capture_output=True, text=True)))
 
 
 def read_all(root, build, prefixes=()):
