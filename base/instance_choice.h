@@ -85,6 +85,7 @@ class HealthCount {
 
   std::size_t all() const { return static_cast<std::size_t>(all_); }
   std::size_t critical() const { return static_cast<std::size_t>(critical_); }
+  std::size_t healthy() const { return static_cast<std::size_t>(healthy_); }
   std::size_t in_rotation() const { return static_cast<std::size_t>(in_rotation_); }
 
   Routing routing() const {

@@ -84,6 +84,18 @@ std::string abbreviated(std::string_view text, std::size_t max_bytes) {
   return std::string(text.substr(0, end)) + "...";
 }
 
+std::string utf8_prefix(std::string_view bytes, std::size_t max_bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const std::size_t length = bytes.front() == 0 ? 0 : character_length(bytes);
+    const std::string_view character = length == 0 ? std::string_view("?") : bytes.substr(0, length);
+    if (text.size() + character.size() > max_bytes) break;
+    text += character;
+    bytes.remove_prefix(character.size());
+  }
+  return text;
+}
+
 std::string joined(const std::vector<std::string>& parts, std::string_view separator) {
   std::string text;
   for (const std::string& part : parts) {

@@ -21,6 +21,9 @@ bool is_utf8(std::string_view bytes);
 /// splits a UTF-8 character.
 std::string abbreviated(std::string_view text, std::size_t max_bytes = 128);
 
+/// At most `max_bytes` of `bytes` as UTF-8. Zero bytes and invalid bytes become question marks.
+std::string utf8_prefix(std::string_view bytes, std::size_t max_bytes);
+
 std::string joined(const std::vector<std::string>& parts, std::string_view separator);
 /// Without blanks and line ends around it.
 std::string_view trimmed(std::string_view text);

@@ -36,17 +36,19 @@ constexpr std::size_t kSubjectCharacters = 80;
 constexpr std::size_t kDetailCharacters = 200;
 
 // In the order of the library's enums. Scripts read these names: DO NOT CHANGE THEM.
-constexpr std::array kEventKindNames = {"service", "lock", "key", "cluster"};
+constexpr std::array kEventKindNames = {"service", "lock", "key", "cluster", "policy"};
 constexpr std::array kEventTypeNames = {
     "instance_registered", "instance_passing",  "instance_warning",       "instance_critical",
     "maintenance_started", "maintenance_ended", "instance_unlisted",      "instance_deregistered",
     "instance_expired",    "lock_lost",         "lock_unlocked",          "leader_elected",
     "leader_resigned",     "key_lock_lost",     "cluster_leader_elected", "member_added",
     "member_promoted",     "member_removed",    "cluster_restored",       "key_put",
-    "key_deleted"};
-constexpr std::array kEventCauseNames = {"unknown",       "request",       "operator",
-                                         "lease_expired", "lease_revoked", "session_invalidated",
-                                         "check",         "deadline",      "cluster"};
+    "key_deleted",         "lock_released",     "member_unreachable",     "member_returned",
+    "user_changed",        "role_changed",      "auth_changed",           "quota_changed",
+    "rule_changed"};
+constexpr std::array kEventCauseNames = {
+    "unknown", "request",  "operator", "lease_expired", "lease_revoked", "session_invalidated",
+    "check",   "deadline", "cluster",  "failed",        "lost_contact"};
 
 std::string enum_name(const auto& names, auto value) {
   const auto number = static_cast<std::size_t>(value);
@@ -121,12 +123,13 @@ std::vector<std::string> event_row(const TimelineEvent& event) {
   };
   std::string subject = cell(event.key.empty() ? event.name : event.key, kSubjectCharacters);
   if (!event.id.empty()) subject += " (" + cell(event.id, kSubjectCharacters) + ")";
+  const char* const separator = event.detail.empty() || event.reason.empty() ? "" : "; ";
   return {event.time == Moment() ? "-" : moment_text(event.time),
           enum_name(kEventTypeNames, event.type),
           std::move(subject),
           enum_name(kEventCauseNames, event.cause),
           cell(event.user, kSubjectCharacters),
-          cell(event.detail, kDetailCharacters)};
+          cell(event.detail + separator + event.reason, kDetailCharacters)};
 }
 
 Json event_json(const TimelineEvent& event) {
@@ -138,6 +141,7 @@ Json event_json(const TimelineEvent& event) {
   set_bytes(json, "key", event.key);
   json["id"] = event.id;
   json["detail"] = event.detail;
+  json["reason"] = event.reason;
   json["revision"] = event.revision;
   return json;
 }
@@ -291,12 +295,13 @@ void add_kind_option(CLI::App& command, std::vector<TimelineEvent::Kind>& kinds)
     const std::vector<std::string> words = split_list(text);
     for (const std::string& word : words.empty() ? std::vector{text} : words) {
       const auto* const name = std::find(kEventKindNames.begin(), kEventKindNames.end(), word);
-      if (name == kEventKindNames.end()) refuse_word("--kind", word, "one of service, lock, key, cluster");
+      if (name == kEventKindNames.end())
+        refuse_word("--kind", word, "one of service, lock, key, cluster, policy");
       kinds.push_back(static_cast<TimelineEvent::Kind>(name - kEventKindNames.begin()));
     }
   };
   command.add_option_function<std::string>("--kind", read, "Show only these kinds, separated by commas")
-      ->type_name("service|lock|key|cluster");
+      ->type_name("service|lock|key|cluster|policy");
 }
 
 }  // namespace
@@ -304,7 +309,8 @@ void add_kind_option(CLI::App& command, std::vector<TimelineEvent::Kind>& kinds)
 void add_events_command(CLI::App& app, Chosen& chosen) {
   auto arguments = std::make_shared<EventsArguments>();
   client::TimelineOptions& options = arguments->options;
-  CLI::App* command = app.add_subcommand("events", "Show what happened to services, locks, keys and members");
+  CLI::App* command =
+      app.add_subcommand("events", "Show what happened to services, locks, keys, members and permissions");
   command->footer(
       "The newest event is printed last. If you combine --service, --lock and --prefix, the events of each "
       "are shown. Events of subjects that you may not read are omitted. The table shortens long text, and "

@@ -149,6 +149,7 @@ int serve(const RegisterArguments& arguments, Signals& signals, ChildProcess& co
         command.pass_on(*signal);
         continue;
       }
+      registration.set_end_reason({client::EndReason::Kind::kFinished, "stopped on request"});
       if (status_of(registration.deregister(kDeregisterLimit)) != kDone) {
         complain(shown_name(arguments) + " stays registered until its lease expires, within " +
                  duration_text(arguments.lease_ttl()));
@@ -157,6 +158,7 @@ int serve(const RegisterArguments& arguments, Signals& signals, ChildProcess& co
       drained = BootClock::now() + arguments.drain;
     }
     if (status) {
+      registration.set_end_reason(command.end_reason());
       if (is_registered) status_of(registration.deregister());
       return *status;
     }
@@ -183,6 +185,7 @@ int register_with_command(Context& context, const RegisterArguments& arguments, 
     if (tells_to_end(signal->number)) return 128 + signal->number;
   }
   auto command = ChildProcess::start(std::move(launch), ChildProcess::Rest::kGroup);
+  if (!command) registration->mark_failed("the command could not be started");
   return command ? serve(arguments, signals, *command, *registration) : command.error();
 }
 

@@ -236,7 +236,9 @@ void ConfigTable::insert(KeyValue row) {
 
 ConfigTable::Table::const_iterator ConfigTable::erase(Table::const_iterator row, const Moment& now,
                                                       std::vector<Change>& changes) {
-  KeyValue deletion = KeyValue::deletion(row->first, now.revision, now.time, now.user);
+  const bool can_expire = row->second.now.lease() || row->second.now.extras().holder;
+  KeyValue deletion =
+      KeyValue::deletion(row->first, now.revision, now.time, now.user, can_expire ? now.deletion_cause : 0);
   stale_rows_.erased(row->second.now);
   remove_live(row->second.now);
   history_bytes_ += memory_bytes(deletion);

@@ -55,8 +55,11 @@ KeyValue KeyValue::put(std::string_view key, std::string_view value, const Numbe
                   value, numbers, has_extras ? &extras : nullptr, value_id);
 }
 
-KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time, std::string_view user) {
-  return KeyValue(kDeletion, key, truncated(user), {}, {{}, at, 0, {}, time}, nullptr, 0);
+KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time, std::string_view user,
+                            std::uint64_t cause) {
+  const Extras extras{cause, 0, {}};
+  return KeyValue(kDeletion | (cause != 0 ? kHasExtras : 0), key, truncated(user), {}, {{}, at, 0, {}, time},
+                  cause != 0 ? &extras : nullptr, 0);
 }
 
 bool operator==(const KeyValue& a, const KeyValue& b) {

@@ -43,8 +43,9 @@ class KeyValue {
   /// Both copy the bytes. Requires: a key of less than 2 MiB.
   static KeyValue put(std::string_view key, std::string_view value, const Numbers& numbers,
                       std::string_view user = {}, const Extras& extras = {}, ValueId value_id = 0);
-  /// It has no value, and of the numbers only mod_revision and time.
-  static KeyValue deletion(std::string_view key, Revision at, WallTime time = {}, std::string_view user = {});
+  /// It has no value, and of the numbers only mod_revision and time. A `cause` is stored in Extras::flags.
+  static KeyValue deletion(std::string_view key, Revision at, WallTime time = {}, std::string_view user = {},
+                           std::uint64_t cause = 0);
 
   explicit operator bool() const { return !bytes_.empty(); }
   bool is_put() const { return (head() & kDeletion) == 0; }
@@ -69,6 +70,9 @@ class KeyValue {
     if (has_extras()) std::memcpy(static_cast<void*>(&extras), text() + extras_at(), sizeof extras);
     return extras;
   }
+
+  /// Moment::deletion_cause, if this is the deletion of a key that had a lease or a session. Otherwise zero.
+  std::uint64_t deletion_cause() const { return is_put() ? 0 : extras().flags; }
 
   ValueId value_id() const {
     ValueId id = 0;
@@ -133,8 +137,9 @@ struct Change : KeyValue {
 struct Moment {
   Revision revision;
   WallTime time{0};
-  std::string_view user = {};  ///< who makes them
-  bool has_value_ids = false;  ///< a large value gets an ID
+  std::string_view user = {};       ///< who makes them
+  bool has_value_ids = false;       ///< a large value gets an ID
+  std::uint8_t deletion_cause = 0;  ///< a timeline::Cause; zero: it is not recorded
 };
 
 }  // namespace holdfast::config

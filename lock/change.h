@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/end_reason.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "lock/claim.h"
@@ -25,6 +26,7 @@ struct ApplyContext {
   bool keeps_past = false;   ///< and how long holders waited; an older version has no place for either
   WallTime wall{0};          ///< zero: not known, or not kept
   bool has_nesting = false;  ///< the rules of state::level::kLockNesting apply
+  const EndReason* reason = nullptr;  ///< of the holds that end; null: none was given
 };
 
 /// Identity of a claim is (lock, lease): a client that asks again, after a failover say, meets its own claim.
@@ -106,7 +108,9 @@ struct Change {
   std::string by = {};     ///< kUnlocked: the operator; kAlreadyRun: who made the run
   std::string text = {};   ///< kUnlocked: why; kAlreadyRun: the run's name
   bool ends_wait = false;  ///< the attempt was in the queue, and is granted or has failed
-  bool is_lost = false;    ///< kReleased: the lease has ended, and no operator has unlocked the lock
+  /// kReleased: the lease has ended or the holder has lost contact, and no operator has unlocked the lock.
+  bool is_lost = false;
+  bool has_failed = false;  ///< kReleased: the holder has reported a failure
   bool is_election = false;
   UserId user = {};  ///< if `ends_wait`: Waiter::user
   friend bool operator==(const Change&, const Change&) = default;

@@ -8,7 +8,7 @@ namespace {
 constexpr std::size_t kClaimBytes = 700;
 constexpr std::size_t kNestedWaitBytes = 96;
 constexpr std::size_t kRunBytes = 280;
-constexpr std::size_t kPastHolderBytes = 360;
+constexpr std::size_t kPastHolderBytes = 400;
 
 std::size_t claim_bytes(std::string_view lock, const std::string& owner, const Terms& terms) {
   return kClaimBytes + 3 * lock.size() + owner.size() + terms.once.size() + terms.value.size() +
@@ -42,7 +42,7 @@ std::size_t memory_bytes(const RunKey& key, const Run& run) {
 
 std::size_t memory_bytes(const PastHolder& holder) {
   return kPastHolderBytes + 2 * holder.lock.size() + holder.owner.size() + holder.once.size() +
-         eviction_bytes(holder.eviction);
+         eviction_bytes(holder.eviction) + holder.reason.text.size();
 }
 
 std::size_t memory_bytes(const Acquire& acquire) {

@@ -360,7 +360,9 @@ LockTable::Names LockTable::end_hold(std::string_view of, Token token, Ending en
   for (const std::string& name : names) {
     Holder holder = unload_holder(name, token);
     record_end(name, holder, ending, moment, changes);
-    const bool has_delay = ending == Ending::kLost && !HOLDFAST_SEEDED_BUG(lost_lock_has_no_delay);
+    const bool has_delay = ending == Ending::kLost
+                               ? !HOLDFAST_SEEDED_BUG(lost_lock_has_no_delay)
+                               : HOLDFAST_SEEDED_BUG(reason_starts_the_lock_delay) && changes.back().is_lost;
     const milliseconds delay = has_delay ? holder.terms.delay : milliseconds(0);
     const milliseconds hold = hold_after(holder, ending, moment);
     if (delay <= milliseconds(0) && hold <= milliseconds(0)) {
@@ -390,11 +392,15 @@ LockTable::Names LockTable::end_wait(std::string_view of, Ticket ticket, ChangeT
 void LockTable::record_end(const std::string& name, const Holder& holder, Ending ending, const Moment& moment,
                            std::vector<Change>& changes) {
   changes.push_back(change_of(ChangeType::kReleased, name, holder, moment));
-  changes.back().is_lost = ending == Ending::kLost && holder.eviction.by.empty();
+  const EndReason::Kind kind = moment.reason != nullptr ? moment.reason->kind : EndReason::Kind::kFinished;
+  changes.back().is_lost =
+      (ending == Ending::kLost || kind == EndReason::Kind::kLostContact) && holder.eviction.by.empty();
+  changes.back().has_failed = kind == EndReason::Kind::kFailed;
   changes.back().is_election = holder.mode == Mode::kCandidate;
   if (!moment.keeps_past) return;
   past_.add({name, holder.token, holder.mode, holder.owner, holder.waited, changes.back().lasted, moment.wall,
-             ending, holder.eviction, moment.has_nesting ? holder.terms.once : std::string()});
+             ending, holder.eviction, moment.has_nesting ? holder.terms.once : std::string(),
+             moment.reason != nullptr ? *moment.reason : EndReason()});
 }
 
 Waiter LockTable::take_from_queue(const std::string& name, Ticket ticket) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/end_reason.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "lock/claim.h"
@@ -32,6 +33,7 @@ struct PastHolder {
   Ending ending = Ending::kReleased;
   Eviction eviction = {};
   std::string once = {};  ///< the name of its run
+  EndReason reason = {};
   friend bool operator==(const PastHolder&, const PastHolder&) = default;
 };
 

@@ -109,7 +109,7 @@ void DiskGuard::transfer_for_space(Instant now) {
   next_transfer_ = now + kTransferInterval * options_.raft.election_timeout;
   const MemberId to = voter_with_more_space(now);
   if (!to) return;
-  if (Result<void> begun = driver_.transfer_leadership(to); !begun) {
+  if (Result<void> begun = driver_.transfer_leadership(to, raft::Handover::kDiskSpace); !begun) {
     logging_.write(LogLevel::kDebug, "not_handed_over", {{"error", begun.error().message}});
   }
 }
@@ -139,7 +139,7 @@ void DiskGuard::transfer_for_damage(Instant now) {
     const bool is_current = follower.match >= driver_.status().commit &&
                             now - follower.last_heard < options_.raft.election_timeout;
     // The core rejects a transfer to a learner.
-    if (!is_current || !driver_.transfer_leadership(follower.id)) continue;
+    if (!is_current || !driver_.transfer_leadership(follower.id, raft::Handover::kDamage)) continue;
     sender_.yielded(now);
     repair_.handed_over(now);
     return logging_.write(LogLevel::kWarn, "transfer_for_damage", {{"to", driver_.name_of(follower.id)}});

@@ -142,8 +142,8 @@ void Driver::propose(std::vector<Blob> commands) {
 
 void Driver::confirm_leadership(std::uint64_t id) { carry_out(step(raft::ConfirmLeadership{id})); }
 
-Result<void> Driver::transfer_leadership(MemberId to) {
-  raft::Output output = step(raft::TransferLeadership{to});
+Result<void> Driver::transfer_leadership(MemberId to, raft::Handover why) {
+  raft::Output output = step(raft::TransferLeadership{to, why});
   std::optional<Error> refused = std::move(output.refused);
   carry_out(std::move(output));
   if (refused) return fail(*std::move(refused));

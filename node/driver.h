@@ -70,7 +70,7 @@ class Driver {
   void propose(std::vector<Blob> commands);
   void confirm_leadership(std::uint64_t id);
   /// To the best voter, if `to` is none. Errors: of the core.
-  Result<void> transfer_leadership(MemberId to = {});
+  Result<void> transfer_leadership(MemberId to, raft::Handover why);
   /// Errors: of the core.
   Result<raft::Accepted> change_membership(raft::Membership target);
   void peer_connected(MemberId member, raft::PeerInfo info);

@@ -196,6 +196,7 @@ void Node::Impl::on_alarm() {
   }
   disk_.run(now());
   reporter_.report_waiting();
+  reporter_.report_quorum(contact_.freshness(now()).leaderless, options_.raft.election_timeout);
   if (shutdown_.due() <= now()) shutdown_.finish();
   if (founding_wait_.expire(now())) serve_reads();
   settle();
@@ -208,6 +209,8 @@ void Node::Impl::receive(raft::Message message) {
     return duties_.member_overloaded(now(), milliseconds(report->busy_ms));
   if (message.from == contact_.leader()) {
     contact_.heard(now());
+    if (const auto* handover = std::get_if<raft::TimeoutNow>(&message.body))
+      observer_.handover_received(message.term, handover->why);
     if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
       const bool awaits_checkpoint =
@@ -255,6 +258,7 @@ void Node::Impl::peer_greeted(raft::PeerInfo info) {
 
 void Node::Impl::peer_lost(MemberId member) {
   directory_.lost(member);
+  observer_.member_disconnected(member, now());
   duties_.member_lost(member);
   wall_clock_.peer_lost(member);
   driver_.peer_lost(member);
@@ -350,7 +354,7 @@ void Node::Impl::transfer_leadership(MemberId to, Duration timeout, MembershipCa
     return done(
         fail(Errc::kChangeInProgress, "a leadership transfer is already in progress; wait for it to finish"));
   }
-  Result<void> begun = driver_.transfer_leadership(to);
+  Result<void> begun = driver_.transfer_leadership(to, raft::Handover::kRequested);
   if (!begun) {
     done(fail(begun.error()));
   } else {
@@ -603,6 +607,7 @@ void Node::Impl::role_changed(const raft::RoleChanged& change) {
   if (led && (!leads || change.term != term_)) stop_leading();
   role_ = change.role;
   term_ = change.term;
+  observer_.leader_changed(change.leader, now());
   contact_.leader_changed(change.leader, now());
   if (leads) contact_.leader_is_starting(now());
   notify_leader_waiters();
@@ -623,7 +628,7 @@ void Node::Impl::start_leading() {
   if (rule_guard_.must_check_again() && !HOLDFAST_SEEDED_BUG(new_leader_skips_the_rules))
     proposals_.refused(new_leader_error());
   duties_.start_leading();
-  timeline_.start_leading();
+  timeline_.start_leading(observer_.start_leading(now(), wall_time()));
   founding_wait_.start_leading(now() + kFoundingTimeouts * options_.raft.election_timeout);
   ports_.logging.write(LogLevel::kInfo, "office", {{"term", term_}, {"index", machine_->applied()}});
   post_flush();
@@ -724,6 +729,7 @@ void Node::Impl::settle() {
   backlog_.look(machine_->applied(), is_leader() ? status.last : machine_->applied(), at);
   if (may_do_duties()) {
     duties_.run(at);
+    if (at >= observer_.next_check()) timeline_.members_checked(observer_.check_members(at, wall_time()));
     if (auto record = timeline_.run(at, driver_.membership(), memory_.quota_bytes()))
       propose_duty(*std::move(record), [] {});
   }

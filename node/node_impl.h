@@ -182,6 +182,7 @@ class Node::Impl final : public DriverListener {
   StateComparison comparison_;
   MemberDirectory directory_{options_, *machine_, driver_};
   LeaderContact contact_{options_.raft.self, options_.raft.election_timeout};
+  ClusterObserver observer_{options_, driver_, contact_, *machine_};
   Backlog backlog_;
   StatusReporter reporter_{driver_, counters_, ports_.logging, [this] { return facts(); }};
 

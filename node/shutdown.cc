@@ -10,7 +10,9 @@ void Shutdown::begin(Instant now, Callback<void()> done) {
   deadline_ = now + election_timeout_;
   const bool has_successor = driver_.role() == raft::Role::kLeader && driver_.membership().voters.size() > 1;
   // The core rejects a second transfer. The shutdown then waits for the first.
-  if (has_successor && (driver_.transfer_leadership() || driver_.status().transferring)) return;
+  if (has_successor &&
+      (driver_.transfer_leadership({}, raft::Handover::kShutdown) || driver_.status().transferring))
+    return;
   drain(now);
 }
 

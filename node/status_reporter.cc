@@ -9,6 +9,8 @@ namespace holdfast::node {
 
 namespace {
 
+constexpr int kQuorumLostAfter = 3;  // election timeouts
+
 const char* text_of(raft::Role role) {
   switch (role) {
     case raft::Role::kFollower:
@@ -84,6 +86,20 @@ void StatusReporter::report_waiting() {
                    {{"explanation", older_copy_reason(facts_().is_only_voter)}});
   } else {
     logging_.write(LogLevel::kInfo, "older_copy_caught_up", {{"index", status.commit}});
+  }
+}
+
+void StatusReporter::report_quorum(std::optional<Duration> leaderless, Duration election_timeout) {
+  if (!leaderless) {
+    if (std::exchange(is_quorum_lost_, false))
+      logging_.write(LogLevel::kInfo, "quorum_restored", {{"leader", driver_.name_of(leader_)}});
+  } else if (leader_ && *leaderless > kQuorumLostAfter * election_timeout &&
+             !std::exchange(is_quorum_lost_, true)) {
+    logging_.write(
+        LogLevel::kWarn, "quorum_lost",
+        {{"last_leader", driver_.name_of(leader_)},
+         {"explanation",
+          "this member cannot reach a majority of the voters, so it serves no writes; run holdfast status"}});
   }
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "base/logging.h"
@@ -22,6 +23,8 @@ class StatusReporter {
   void report_feature_level(std::uint16_t level, std::uint16_t announced);
   /// Logs why the member cannot take part in the cluster yet, and when such a reason ends.
   void report_waiting();
+  /// Logs when the member has had no leader for longer than an election takes, and when that ends.
+  void report_quorum(std::optional<Duration> leaderless, Duration election_timeout);
   void count(const state::Event& event);
 
  private:
@@ -34,7 +37,7 @@ class StatusReporter {
   MemberId leader_;  // kept while no leader is known
   std::uint16_t feature_level_ = 0;
   std::string members_, awaited_founders_;
-  bool in_doubt_ = false, rolled_back_ = false;
+  bool in_doubt_ = false, rolled_back_ = false, is_quorum_lost_ = false;
 };
 
 }  // namespace holdfast::node

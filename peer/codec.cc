@@ -181,7 +181,10 @@ void fill(schema::RaftMessage::Builder out, const raft::Repair& repair) {
   to.setApplied(repair.applied.value());
 }
 
-void fill(schema::RaftMessage::Builder out, const raft::TimeoutNow&) { out.setTimeoutNow(); }
+void fill(schema::RaftMessage::Builder out, const raft::TimeoutNow& body) {
+  out.setTimeoutNow();
+  out.setHandover(static_cast<std::uint8_t>(body.why));
+}
 
 void fill(schema::RaftMessage::Builder out, const raft::ReadIndexRequest& request) {
   out.initReadIndexRequest().setQuestion(request.question);
@@ -321,7 +324,7 @@ Result<Decoded> read_message(schema::RaftMessage::Reader in) {
       break;
     }
     case schema::RaftMessage::TIMEOUT_NOW:
-      message.body = raft::TimeoutNow{};
+      message.body = raft::TimeoutNow{static_cast<raft::Handover>(in.getHandover())};
       break;
     case schema::RaftMessage::INSTALL_SNAPSHOT:
       message.body = read_install(in.getInstallSnapshot());

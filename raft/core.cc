@@ -78,7 +78,7 @@ void dispatch(Replica& replica, Input input) {
                  [&](Propose& in) { propose(replica, std::move(in.commands)); },
                  [&](Persisted in) { persisted(replica, in.sequence); },
                  [&](ConfirmLeadership in) { confirm_leadership(replica, in.id); },
-                 [&](TransferLeadership in) { begin_transfer(replica, in.to); },
+                 [&](TransferLeadership in) { begin_transfer(replica, in.to, in.why); },
                  [&](LongWork in) { expect_long_work(replica, in.time); },
                  [&](AnnounceCommit) {
                    if (Leader* leader = replica.leading()) leader->urgent_commit = replica.commit;

@@ -38,6 +38,7 @@ constexpr Duration kLongWay = milliseconds(5);
 /// Output::refused if it cannot begin: kNotLeader, kInvalidArgument (`to` is no voter, or this member).
 struct TransferLeadership {
   MemberId to;
+  Handover why = Handover::kUnknown;
 };
 /// Replaces who takes part. Whoever becomes a voter must be a learner that has caught up; several may come
 /// and go in one step. An empty data id in `target` stands for the one on record. Answered by

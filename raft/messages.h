@@ -82,6 +82,7 @@ struct ReadIndexReply {
 
 /// Tells the receiver to campaign at once. Ref: Diss. §3.10
 struct TimeoutNow {
+  Handover why = Handover::kUnknown;
   friend bool operator==(const TimeoutNow&, const TimeoutNow&) = default;
 };
 

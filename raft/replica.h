@@ -36,6 +36,7 @@ struct Candidate {
 struct Transfer {
   MemberId to;
   Instant deadline;
+  Handover why;
   bool told = false;  ///< it was told to campaign since the last heartbeat
 };
 

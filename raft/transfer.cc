@@ -31,7 +31,7 @@ std::optional<Error> why_no_transfer(const Replica& replica, MemberId to) {
 
 }  // namespace
 
-void begin_transfer(Replica& replica, MemberId to) {
+void begin_transfer(Replica& replica, MemberId to, Handover why) {
   if (auto reason = why_no_transfer(replica, to)) {
     replica.output.refused = std::move(reason);
     return;
@@ -39,7 +39,7 @@ void begin_transfer(Replica& replica, MemberId to) {
   Leader& leader = *replica.leading();
   if (leader.transfer) return;
   if (!to) to = furthest_voter(replica);
-  leader.transfer = Transfer{to, replica.now + replica.options.election_timeout};
+  leader.transfer = Transfer{to, replica.now + replica.options.election_timeout, why};
 }
 
 void advance_transfer(Replica& replica) {
@@ -48,16 +48,16 @@ void advance_transfer(Replica& replica) {
   if (!leader.transfer && is_removed(replica)) {
     const MemberId to = furthest_voter(replica);
     if (!to) return become_follower(replica, replica.hard_state.term, MemberId());
-    leader.transfer = Transfer{to, replica.now + replica.options.election_timeout};
+    leader.transfer = Transfer{to, replica.now + replica.options.election_timeout, Handover::kRemoved};
   }
   if (!leader.transfer || leader.transfer->told) return;
   if (leader.followers.at(leader.transfer->to).match() != replica.log.last_index()) return;
   leader.transfer->told = true;
-  send(replica, leader.transfer->to, TimeoutNow());
+  send(replica, leader.transfer->to, TimeoutNow{leader.transfer->why});
 }
 
 void abdicate(Replica& replica, MemberId to) {
-  send(replica, to, TimeoutNow());
+  send(replica, to, TimeoutNow{Handover::kSlowDisk});
   become_follower(replica, replica.hard_state.term, MemberId());
 }
 

@@ -97,6 +97,17 @@ struct HardState {
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 
+/// Why a leader transfers its leadership. It is only reported. Sent: DO NOT CHANGE THE NUMBERS.
+enum class Handover : std::uint8_t {
+  kUnknown = 0,
+  kRequested = 1,
+  kShutdown = 2,
+  kDiskSpace = 3,
+  kSlowDisk = 4,
+  kDamage = 5,
+  kRemoved = 6,
+};
+
 /// What the disk of a member has room for. More is greater. Sent: DO NOT CHANGE THE NUMBERS.
 enum class DiskSpace : std::uint8_t {
   kNone = 0,     ///< only what lets a leader be elected: terms, votes, no-ops, memberships

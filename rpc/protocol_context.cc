@@ -22,6 +22,7 @@ ProtocolContext::ProtocolContext(ServiceContext& service)
       cluster_monitor(service.cluster_monitor),
       views(service.views),
       counters(service.counters),
+      traffic(service.traffic),
       audit(service.audit),
       newest_changes(service.node),
       node_(service.node),

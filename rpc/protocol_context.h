@@ -18,6 +18,7 @@
 #include "rpc/reads/newest_changes.h"
 #include "rpc/reads/read_fence.h"
 #include "rpc/stages/slow_calls.h"
+#include "rpc/traffic_history.h"
 
 namespace holdfast::rpc {
 
@@ -44,6 +45,7 @@ class ProtocolContext : public CallLayer {
   ClusterMonitor& cluster_monitor;
   ViewCache& views;
   Counters& counters;
+  const TrafficHistory& traffic;
   AuditLog* const& audit;  ///< null: there is no audit log
 
   // Used only by protocols.

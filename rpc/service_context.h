@@ -55,6 +55,7 @@ struct ServiceContext {
   ClusterMonitor cluster_monitor{loop, member, answers, parked};
   ViewCache views{loop};
   Counters counters;
+  TrafficHistory traffic;
   SlowCalls slow_calls{&gate};
 
   // These two make calls of their own, so they are destroyed before the fields above.

@@ -63,6 +63,21 @@ struct Done {
   epoch @1 :UInt64;                 # The epoch of the revision. Only `cluster/revision` sets it. Other methods return 0.
 }
 
+struct EndReason {
+  # Why a lock, an instance or a lease has ended. A reason changes only what is reported. See docs/guides/events.md.
+
+  kind @0 :Kind;                    # The kind of reason.
+  text @1 :Text;                    # Details for people, such as an exit status. The cluster keeps the first 200 bytes.
+
+  enum Kind {
+    # The kind of a reason.
+
+    finished @0;                    # The work has finished, or was stopped on request.
+    failed @1;                      # The work has failed.
+    lostContact @2;                 # The client stopped the work because it could not renew its lease in time.
+  }
+}
+
 struct Position {
   # How far a client has seen the history of a cluster. A watch from this position fails with `history_changed` if the
   # history differs, because the data was restored from an older copy or wiped, or because the cluster is a different one.
@@ -134,9 +149,10 @@ interface Leases {
   # - claims: For each lease, the lock claim that the client believes it has. A lease whose claim is `lost` is not extended.
   #   Ignored below feature level 12. See docs/internals/client-protocol.md.
 
-  revoke @2 (call :Call, lease :UInt64) -> (outcome :Outcome(Done));
+  revoke @2 (call :Call, lease :UInt64, reason :EndReason) -> (outcome :Outcome(Done));
   # Ends a lease and removes everything that is attached to it.
   # - lease: Required. The ID of the lease.
+  # - reason: Why the lease is revoked. Omit it for an ordinary end. Needs feature level 12.
 
   show @3 (call :Call, lease :UInt64, page :Page, serializable :Bool) -> (outcome :Outcome(Lease));
   # Returns a lease with its attachments.
@@ -615,7 +631,7 @@ interface Registry {
   # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
   #   Needs feature level 12. See docs/internals/client-protocol.md.
 
-  deregister @1 (call :Call, service :Text, id :Text, lease :UInt64, sequence :UInt64) -> (outcome :Outcome(Done));
+  deregister @1 (call :Call, service :Text, id :Text, lease :UInt64, sequence :UInt64, reason :EndReason) -> (outcome :Outcome(Done));
   # Removes a service instance.
   # - service: Required. The name of the service.
   # - id: Required. The ID of the instance.
@@ -623,6 +639,7 @@ interface Registry {
   #   A worker's lease removes only that worker from a shared instance.
   # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
   #   Needs feature level 12. See docs/internals/client-protocol.md.
+  # - reason: Why the instance is removed. Omit it for an ordinary end. Needs feature level 12.
 
   services @2 (call :Call, serializable :Bool, page :Page, search :Text) -> (outcome :Outcome(ServiceList));
   # Lists the services with their numbers of instances.
@@ -885,12 +902,13 @@ interface Locks {
   # - attempt: The `attempt` of the request.
   # - sequence: The `sequence` of the request, which then creates no claim if it arrives later. Needs feature level 12.
 
-  release @2 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
+  release @2 (call :Call, lock :Text, token :UInt64, successor :Text, reason :EndReason) -> (outcome :Outcome(Done));
   # Releases a lock.
   # - lock: Required. The name of the lock.
   # - token: Required. The fencing token of the grant.
   # - successor: When the leader of an election releases, the waiting candidate with this owner or value is elected, if
   #   there is one.
+  # - reason: Why the lock is released. Omit it for an ordinary end. Needs feature level 12.
 
   show @3 (call :Call, lock :Text, page :Page) -> (outcome :Outcome(LockList));
   # Lists locks with their holders and waiters. The items of a page are holders and waiters. A lock whose items do not fit
@@ -1137,13 +1155,14 @@ interface Locks {
     unlockedBy @7 :Text;            # Who called `locks/unlock` for this holder. Empty if no client did.
     unlockedWhy @8 :Text;           # The reason that was given to `locks/unlock`.
     once @9 :Text;                  # The name of the run, if the request had `once`.
+    reason @10 :EndReason;          # The reason that the holder gave. Absent if it gave none.
   }
 
   enum Ending {
     # How a hold ended.
 
     released @0;                    # The holder released the lock.
-    lost @1;                        # The holder's lease ended.
+    lost @1;                        # The holder's lease ended, or the holder gave up the lock with the reason `lostContact`.
     freed @2;                       # An operator called `locks/unlock` with `atOnce`.
   }
 
@@ -1739,8 +1758,8 @@ interface Events {
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   losses @1 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(LossList));
-  # Lists the services that have lost instances. An instance counts if it expired or was unlisted in the last 24 hours, and
-  # has neither returned nor been deregistered since.
+  # Lists the services that have lost instances. An instance counts if it expired, failed or was unlisted in the last 24
+  # hours, until it returns or is deregistered, or until the service has as many healthy instances as before.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   struct Filter {
@@ -1762,6 +1781,7 @@ interface Events {
     lock @1;                        # Events of locks and elections.
     key @2;                         # Changes of keys.
     cluster @3;                     # Changes of the cluster's leader and members.
+    policy @4;                      # Changes of users, roles, quotas and rules.
   }
 
   enum Type {
@@ -1776,7 +1796,7 @@ interface Events {
     instanceUnlisted @6;            # An instance was critical or unreachable for too long. `detail` is its address.
     instanceDeregistered @7;        # An instance was removed on request. `detail` is its address.
     instanceExpired @8;             # The lease of an instance expired. `detail` is its address.
-    lockLost @9;                    # The lease of a holder ended before the holder released the lock.
+    lockLost @9;                    # A holder's lease ended before the release, or the holder lost contact with the cluster.
     lockUnlocked @10;               # An operator unlocked a lock. `detail` has the operator's label and reason.
     leaderElected @11;              # A candidate won an election.
     leaderResigned @12;             # The leader of an election released it.
@@ -1788,12 +1808,20 @@ interface Events {
     clusterRestored @18;            # The cluster started from a backup.
     keyPut @19;                     # A key was written.
     keyDeleted @20;                 # A key was deleted.
+    lockReleased @21;               # A holder released a lock because its work had failed.
+    memberUnreachable @22;          # A voter stopped responding to the leader.
+    memberReturned @23;             # An unreachable member responded again. `detail` says for how long it was away.
+    userChanged @24;                # A user was added, changed or removed. `detail` is the change.
+    roleChanged @25;                # A role was added, changed or removed. `detail` is the change.
+    authChanged @26;                # The mode of authentication changed. `detail` is the new mode.
+    quotaChanged @27;               # A quota was set or removed. `detail` is the change.
+    ruleChanged @28;                # A rule was set or removed. `name` is its scope, and `detail` is the change.
   }
 
   enum Cause {
     # Why an event has happened.
 
-    unknown @0;                     # The cause was not recorded, as for the deletion of a key that had a lease.
+    unknown @0;                     # The cause was not recorded.
     request @1;                     # A client's request.
     operator @2;                    # A request that needs no lease, such as `holdfast unlock` or `holdfast maintenance`.
     leaseExpired @3;                # A lease was not renewed in time.
@@ -1802,6 +1830,8 @@ interface Events {
     check @6;                       # The result of a health check, or the instance's own report.
     deadline @7;                    # A report did not arrive in time, or an instance was critical for too long.
     cluster @8;                     # An election or another action of the members.
+    failed @9;                      # The client reported that its work had failed.
+    lostContact @10;                # The client stopped its work because it could not renew its lease in time.
   }
 
   struct Event {
@@ -1812,10 +1842,11 @@ interface Events {
     timeMs @2 :UInt64;              # The Unix time in milliseconds, by the leader's clock.
     revision @3 :UInt64;            # The cluster's revision after the event.
     user @4 :Text;                  # The user whose request caused the event. Empty if there is none.
-    name @5 :Text;                  # The name of the service, lock, election or member. Empty if the event has a `key`.
+    name @5 :Text;                  # The name of the subject, such as a service, lock or member. Empty if the event has a `key`.
     key @6 :Data;                   # The key of `keyPut`, `keyDeleted` and `keyLockLost`.
     id @7 :Text;                    # The ID of the instance, the owner of the lock, or the name of the session.
     detail @8 :Text;                # Further text for people. It can have several lines.
+    reason @9 :Text;                # The cause in words, such as the exit status of a failed instance. Empty if there is none.
   }
 
   struct Retention {

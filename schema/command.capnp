@@ -73,11 +73,15 @@ struct Command {
     setRule @61 :SetRule;
     removeRule @62 :RemoveRule;
     expireChecksAndLosses :group { outageEndMs @63 :UInt64; lastKnownAgeMs @64 :UInt64; }
+    withReason @65 :WithReason;    # alone, or within `ordered`
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
   author @32 :Author;              # of a client who was logged in
 }
+
+# An operation with the reason that its client gave. Only the union of `operation` is set.
+struct WithReason { kind @0 :UInt8; text @1 :Text; operation @2 :Command; }
 
 struct Author {
   user @0 :UInt64;
@@ -147,7 +151,11 @@ struct MarkInstance { service @0 :Text; id @1 :Text; health @2 :UInt8; note @3 :
 struct DeregisterInstance { service @0 :Text; id @1 :Text; lease @2 :UInt64; }
 struct RecordCluster {
   newLeader @0 :Text; members @1 :List(Member); user @2 :Text; maxBytes @3 :UInt64;
-  struct Member { id @0 :UInt64; name @1 :Text; isVoter @2 :Bool; }
+  electionReason @4 :Text; isElectionRequested @5 :Bool;   # from feature level 12 on
+  struct Member {
+    id @0 :UInt64; name @1 :Text; isVoter @2 :Bool;
+    silentSinceMs @3 :UInt64; hasDisconnected @4 :Bool;    # from feature level 12 on
+  }
 }
 struct SetMaintenance { service @0 :Text; id @1 :Text; maintenance @2 :Bool; reason @3 :Text; }
 struct Acquire {

@@ -80,4 +80,17 @@ Ours enum_of(auto theirs) {
   return static_cast<Ours>(number > 0xff ? 0xff : number);
 }
 
+/// `reason`: the server's EndReason, or the library's. `out`: a message with the field `reason`.
+void write_end_reason(const auto& reason, auto& out) {
+  if (reason.empty()) return;
+  auto to = out.initReason();
+  to.setKind(static_cast<decltype(to.asReader().getKind())>(reason.kind));
+  to.setText(as_text(reason.text));
+}
+template <typename Record>
+Record read_end_reason(const auto& in) {
+  if (!in.hasReason()) return {};
+  return {enum_of<typename Record::Kind>(in.getReason().getKind()), string_of(in.getReason().getText())};
+}
+
 }  // namespace holdfast

@@ -120,6 +120,7 @@ struct RaftMessage {
     overloadReport @15 :OverloadReport;  # only where the cluster's feature level is 11 or more
     repair @16 :Repair;              # only where the cluster's feature level is 12 or more
   }
+  handover @17 :UInt8;             # with timeoutNow: raft::Handover. 0 from versions before 0.6.0
 }
 struct RequestVote {
   preVote @0 :Bool;

@@ -17,6 +17,7 @@ void ClientMonitor::check(Instant now) {
     next_update_ = now + kAccountUpdateInterval;
     connections_.settle();
     context_.limit_warnings.update(context_.member, now, logging_);
+    context_.traffic.sample(now, context_.counters, context_.node.status().commit.value());
   }
   context_.accounts.advance(now);
 }

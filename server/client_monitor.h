@@ -7,8 +7,8 @@
 
 namespace holdfast::server {
 
-/// The periodic work for the accounts: closes idle connections near the limit, and updates the rates and the
-/// warnings. Thread: the loop's.
+/// The periodic work for the accounts: closes idle connections near the limit, and updates the rates, the
+/// warnings and the traffic history. Thread: the loop's.
 class ClientMonitor {
  public:
   /// The arguments must outlive this object.

@@ -29,8 +29,40 @@ Result<void> read_operation(schema::Command::Reader from, const Blob& bytes, Ope
   }
 }
 
+Result<void> check_reason(const EndReason& reason) {
+  if (reason.kind > EndReason::Kind::kLostContact)
+    return fail(Errc::kInvalidArgument, "the kind of a reason must be finished, failed or lostContact");
+  return check_text("the reason", reason.text, EndReason::kMaxTextBytes);
+}
+
+Result<void> read_with_reason(schema::Command::Reader from, const Blob& bytes, Operation& to) {
+  if (!from.isWithReason()) return read_operation(from, bytes, to);
+  const auto in = from.getWithReason();
+  if (auto read = read_operation(in.getOperation(), bytes, to); !read) return read;
+  const EndReason reason{static_cast<EndReason::Kind>(in.getKind()), string_of(in.getText())};
+  const auto set_reason = [&]<typename T>([[maybe_unused]] T& operation) {
+    if constexpr (Explained<T>) operation.reason = reason;
+    return Explained<T>;
+  };
+  if (check_reason(reason) && std::visit(set_reason, to)) return {};
+  return fail(Errc::kCorrupt, "a command has an invalid reason, or an operation that accepts none");
+}
+
+/// Returns: the struct whose union takes the operation.
+template <typename T>
+schema::Command::Builder write_reason(const T& operation, schema::Command::Builder to) {
+  if constexpr (Explained<T>) {
+    if (operation.reason.empty()) return to;
+    auto out = to.initWithReason();
+    out.setKind(static_cast<std::uint8_t>(operation.reason.kind));
+    out.setText(as_text(operation.reason.text));
+    return out.initOperation();
+  }
+  return to;
+}
+
 Result<void> read_ordered(schema::Command::Ordered::Reader from, const Blob& bytes, Operation& to) {
-  if (auto read = read_operation(from.getOperation(), bytes, to); !read) return read;
+  if (auto read = read_with_reason(from.getOperation(), bytes, to); !read) return read;
   const auto set_sequence = [&from]<typename T>(T& ordered) {
     if constexpr (Ordered<T>) ordered.sequence = from.getLeaseSequence();
     return sequence_of(ordered) != 0;
@@ -80,7 +112,7 @@ Result<void> read_command(schema::Command::Reader from, const Blob& bytes, std::
   if (auto readable = check_readable(level, supported); !readable) return readable;
   Operation& operation = to.command.operation;
   auto read = from.isOrdered() ? read_ordered(from.getOrdered(), bytes, operation)
-                               : read_operation(from, bytes, operation);
+                               : read_with_reason(from, bytes, operation);
   if (!read) return read;
   if (const auto* raise = std::get_if<RaiseFeatureLevel>(&operation)) {
     // Whoever cannot follow is to stop here, not at the first command of that level.
@@ -118,7 +150,9 @@ Result<Blob> encode(const Command& command) {
   to.setSequence(command.stamp.sequence);
   to.setAcknowledgedBelow(command.stamp.acknowledged_below);
   std::visit(
-      [&]<typename T>(const T& of) { OperationTraits<T>::encode(of, write_sequence(sequence_of(of), to)); },
+      [&]<typename T>(const T& of) {
+        OperationTraits<T>::encode(of, write_reason(of, write_sequence(sequence_of(of), to)));
+      },
       command.operation);
   const std::size_t size = capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word);
   if (size > limits::kMaxEntryBytes) {
@@ -144,7 +178,13 @@ Result<Command> decode(const Blob& bytes) {
 }
 
 Result<void> validate(const Operation& operation) {
-  return std::visit([]<typename T>(const T& of) { return OperationTraits<T>::validate(of); }, operation);
+  const auto check = []<typename T>(const T& of) -> Result<void> {
+    if constexpr (Explained<T>) {
+      if (!of.reason.empty()) return all_of(OperationTraits<T>::validate(of), check_reason(of.reason));
+    }
+    return OperationTraits<T>::validate(of);
+  };
+  return std::visit(check, operation);
 }
 
 }  // namespace holdfast::state

@@ -53,6 +53,9 @@ constexpr std::uint16_t kCleanup = kLeaseOrder;
 constexpr std::uint16_t kRevocations = kLeaseOrder;  ///< explicit revocations of tokens are recorded
 /// Last known instances are dropped when another service takes their address, or at a maximum age.
 constexpr std::uint16_t kAddressReuse = kLeaseOrder;
+/// Reasons, unreachable members, changes of policies and the causes of deletions are recorded. Losses end
+/// when a service recovers, and events are dropped by folder.
+constexpr std::uint16_t kReasons = kLeaseOrder;
 }  // namespace level
 
 /// The highest level that this version understands.

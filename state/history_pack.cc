@@ -110,7 +110,9 @@ config::KeyValue read(schema::HistoryChange::Reader from, std::string_view key, 
                       unsigned slot) {
   const std::string_view user = slots.user(slot);
   const WallTime time = time_of(from.getTimeMs());
-  if (from.getDeleted()) return config::KeyValue::deletion(key, Revision(from.getModRevision()), time, user);
+  if (from.getDeleted())
+    return config::KeyValue::deletion(key, Revision(from.getModRevision()), time, user,
+                                      slots.extras(slot).flags);
   const std::string_view value = view_of(from.getValue());
   ValueId id = 0;
   if (from.getIsLarge() && value.size() == sizeof id) std::memcpy(&id, value.data(), sizeof id);

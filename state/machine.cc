@@ -20,10 +20,12 @@ Reply Machine::Impl::run(Command& command) {
                  command.operation);
   if (!catalog.rows().indexes.all().empty()) settle_catalog();
   const auto is_notable = [](const lock::Change& change) {
-    return change.is_lost || change.is_election || change.type == lock::ChangeType::kUnlocked;
+    return change.is_lost || change.has_failed || change.is_election ||
+           change.type == lock::ChangeType::kUnlocked;
   };
   if (registry.has_former() || !lost_key_locks.empty() || std::ranges::any_of(lock_changes, is_notable))
-    record_changes(*this, cause_of(command.operation));
+    record_changes(*this, command.operation);
+  reason = nullptr;
   // The command may have ended its own session.
   if (stamp.session && leases.is_live(stamp.session)) sessions.remember(stamp, reply);
   return reply;

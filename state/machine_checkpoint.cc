@@ -119,7 +119,7 @@ void load_timeline(timeline::Timeline::Rows& rows, std::size_t table, RowReader&
   if (table == kEventsTable) return rows.events.load(number, read_event(read));
   std::string name = read.text();
   if (table == kEventMembersTable)
-    return rows.members.load(MemberId(number), {std::move(name), read.number() != 0});
+    return rows.members.load(MemberId(number), {std::move(name), read.number() != 0, read.time()});
   rows.gaps.load({static_cast<timeline::Group>(number), std::move(name)}, read.time());
 }
 

@@ -53,7 +53,7 @@ struct Counter {
 bool may_remove_many(const Blob& command) {
   const auto found = read_message<schema::Command>(command, [](schema::Command::Reader from) -> Result<bool> {
     return from.isDelete() || from.isRevokeLease() || from.isEndLeases() || from.isTransaction() ||
-           from.isEditKeys();
+           from.isEditKeys() || from.isWithReason();
   });
   return found && *found;
 }

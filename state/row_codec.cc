@@ -188,11 +188,12 @@ void add_key(Row& row, config::RuleScope scope) {
 void add_cells(Row& row, const timeline::Event& event) {
   add(row, cell(static_cast<std::uint64_t>(event.type)), cell(static_cast<std::uint64_t>(event.cause)),
       Blob(event.subject), event.id, event.detail, event.user, cell(event.time), cell(event.recorded),
-      cell(event.revision.value()));
+      cell(event.revision.value()), event.reason, cell(event.healthy ? *event.healthy + 1 : std::uint64_t{0}),
+      cell(event.awaited));
 }
 
 void add_cells(Row& row, const timeline::Member& member) {
-  add(row, member.name, cell(std::uint64_t{member.is_voter}));
+  add(row, member.name, cell(std::uint64_t{member.is_voter}), cell(member.silent_since));
 }
 
 void add_cells(Row& row, std::uint64_t meta) { add(row, cell(meta)); }
@@ -243,7 +244,8 @@ void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.gr
 void add_cells(Row& row, const lock::PastHolder& holder) {
   add(row, holder.lock, cell(holder.token.value()), cell(static_cast<std::uint64_t>(holder.mode)),
       holder.owner, cell(holder.waited), cell(holder.held), cell(holder.ended),
-      cell(static_cast<std::uint64_t>(holder.ending)), holder.eviction.by, holder.eviction.why, holder.once);
+      cell(static_cast<std::uint64_t>(holder.ending)), holder.eviction.by, holder.eviction.why, holder.once,
+      cell(static_cast<std::uint64_t>(holder.reason.kind)), holder.reason.text);
 }
 
 void add_cells(Row& row, const Session& session) { add(row, cell(session.acknowledged_below)); }
@@ -433,6 +435,10 @@ lock::PastHolder read_past_holder(RowReader& row) {
   holder.ending = static_cast<lock::Ending>(ending);
   holder.eviction = {row.text(), row.text()};
   holder.once = row.text();
+  const std::uint64_t kind = row.number();
+  if (kind > static_cast<std::uint64_t>(EndReason::Kind::kLostContact))
+    row.fail_with("its reason is unknown");
+  holder.reason = {static_cast<EndReason::Kind>(kind), row.text()};
   return holder;
 }
 
@@ -452,18 +458,23 @@ HistoryMarks::Mark read_mark(RowReader& row) {
 timeline::Event read_event(RowReader& row) {
   const std::uint64_t type = row.number();
   const std::uint64_t cause = row.number();
-  if (type >= static_cast<std::uint64_t>(timeline::Type::kKeyPut) ||
-      cause > static_cast<std::uint64_t>(timeline::Cause::kCluster))
+  if (type > static_cast<std::uint64_t>(timeline::Type::kRuleChanged) ||
+      timeline::is_key_change(static_cast<timeline::Type>(type)) ||
+      cause > static_cast<std::uint64_t>(timeline::Cause::kLostContact))
     row.fail_with("its type or its cause is unknown");
-  return {static_cast<timeline::Type>(type),
-          static_cast<timeline::Cause>(cause),
-          row.text(),
-          row.text(),
-          row.text(),
-          row.text(),
-          row.time(),
-          row.time(),
-          Revision(row.number())};
+  timeline::Event event{static_cast<timeline::Type>(type),
+                        static_cast<timeline::Cause>(cause),
+                        row.text(),
+                        row.text(),
+                        row.text(),
+                        row.text(),
+                        row.time(),
+                        row.time(),
+                        Revision(row.number()),
+                        row.text()};
+  if (const std::uint64_t healthy = row.number()) event.healthy = healthy - 1;
+  event.awaited = row.number();
+  return event;
 }
 
 registry::MaintenanceFlag read_flag(RowReader& row) { return {read_optional_time(row), row.text()}; }

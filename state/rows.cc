@@ -185,7 +185,9 @@ std::vector<TableDescription> tables_of_later_levels() {
         {"ending", kInteger},
         {"unlocked_by", kText},
         {"unlocked_why", kText},
-        {"once", kText, level::kLockNesting}},
+        {"once", kText, level::kLockNesting},
+        {"reason_kind", kInteger, level::kReasons},
+        {"reason", kText, level::kReasons}},
        1,
        level::kLockModes},
   };
@@ -228,11 +230,20 @@ std::vector<TableDescription> timeline_tables() {
         {"user", kText},
         {"unix_ms", kInteger},
         {"time_ms", kInteger},
-        {"revision", kInteger}},
+        {"revision", kInteger},
+        {"reason", kText, level::kReasons},
+        {"healthy_plus_one", kInteger, level::kReasons},
+        {"awaited", kInteger, level::kReasons}},
        1,
        kTimeline},
       {"event_gaps", {{"event_group", kInteger}, {"subject", kBytes}, {"unix_ms", kInteger}}, 2, kTimeline},
-      {"event_members", {{"id", kInteger}, {"name", kText}, {"is_voter", kInteger}}, 1, kTimeline},
+      {"event_members",
+       {{"id", kInteger},
+        {"name", kText},
+        {"is_voter", kInteger},
+        {"silent_since_unix_ms", kInteger, level::kReasons}},
+       1,
+       kTimeline},
   };
 }
 

@@ -18,8 +18,9 @@ std::string text_of(LeaseId lease) { return hex(lease.value(), 16); }
 std::size_t end_instances(Tables& tables, LeaseId lease, std::size_t most) {
   if (tables.registry.attached_to(lease) == nullptr) return 0;
   const lease::Lease* const row = tables.leases.find(lease);
-  return tables.registry.end_lease(lease, most, tables.registry_moment(), tables.registry_changes,
-                                   row != nullptr ? row->ttl : milliseconds(0));
+  const milliseconds ttl = row != nullptr ? row->ttl : milliseconds(0);
+  if (tables.feature_level >= level::kReasons) tables.ended_ttls[lease] = ttl;
+  return tables.registry.end_lease(lease, most, tables.registry_moment(), tables.registry_changes, ttl);
 }
 
 /// Removes at most `most` things, and takes them off that number.
@@ -60,13 +61,16 @@ Revision Tables::left_at() const {
              : at();
 }
 
-void Tables::record(timeline::Event event) {
+void Tables::record(timeline::Event event, milliseconds ttl) {
   if (feature_level < level::kTimeline) return;
   if (const auth::User* const user = auth.find(author)) event.user = user->name;
   event.time = wall_time;
   event.recorded = time;
   event.revision = left_at();
-  timeline.add(std::move(event));
+  const bool has_reasons = feature_level >= level::kReasons;
+  if (has_reasons && timeline::group_of(event.type) == timeline::Group::kServices)
+    event.healthy = registry.health(event.subject).healthy();
+  timeline.add(std::move(event), has_reasons, ttl);
 }
 
 Revision Tables::first_readable() const {
@@ -81,7 +85,8 @@ LeaseId Tables::new_lease_id() const {
   }
 }
 
-void Tables::end_leases(const std::vector<LeaseId>& ending) {
+void Tables::end_leases(const std::vector<LeaseId>& ending, timeline::Cause cause) {
+  deletion_cause = cause;
   // All are marked before anything is removed, so that a lock does not pass from one of them to another.
   for (const LeaseId lease : ending) leases.end(lease);
   const bool whole = feature_level >= level::kSecondRelease;
@@ -96,12 +101,14 @@ void Tables::end_leases(const std::vector<LeaseId>& ending) {
     if (!HOLDFAST_SEEDED_BUG(lease_ends_without_its_attachments)) detach_from(lease);
     if (!has_attachments(*this, lease)) leases.remove(lease);
   }
-  if (catalog.rows().sessions.all().empty()) return;
-  // Last, so that a key that was deleted with its lease is not also released in the same revision.
-  end_catalog_sessions(*this, ending);
-  for (const LeaseId lease : ending) {
-    if (leases.find(lease) && !has_attachments(*this, lease)) leases.remove(lease);
+  if (!catalog.rows().sessions.all().empty()) {
+    // Last, so that a key that was deleted with its lease is not also released in the same revision.
+    end_catalog_sessions(*this, ending);
+    for (const LeaseId lease : ending) {
+      if (leases.find(lease) && !has_attachments(*this, lease)) leases.remove(lease);
+    }
   }
+  deletion_cause = timeline::Cause::kRequest;
 }
 
 void Tables::settle_catalog() {
@@ -109,7 +116,7 @@ void Tables::settle_catalog() {
   for (const catalog::Change& change : catalog_changes) {
     if (leases.is_live(change.ended_session)) invalid.insert(change.ended_session);
   }
-  if (!invalid.empty()) end_leases({invalid.begin(), invalid.end()});
+  if (!invalid.empty()) end_leases({invalid.begin(), invalid.end()}, timeline::Cause::kSessionInvalidated);
   if (!registry_changes.empty()) catalog_editor().follow_registry();
 }
 

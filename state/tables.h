@@ -8,6 +8,7 @@
 
 #include "auth/auth_table.h"
 #include "base/changed_rows.h"
+#include "base/end_reason.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -54,7 +55,8 @@ struct Tables {
             author,
             has_modes,
             has_modes ? wall_time : WallTime(0),
-            feature_level >= level::kLockNesting};
+            feature_level >= level::kLockNesting,
+            reason};
   }
   registry::Moment registry_moment() const {
     const bool is_third = feature_level >= level::kThirdRelease;
@@ -72,7 +74,9 @@ struct Tables {
   config::Moment config_moment() const {
     const auth::User* const user = author && feature_level >= level::kChangedBy ? auth.find(author) : nullptr;
     return {at(), wall_time, user != nullptr ? std::string_view(user->name) : std::string_view(),
-            feature_level >= level::kLargeValues};
+            feature_level >= level::kLargeValues,
+            static_cast<std::uint8_t>(feature_level >= level::kReasons ? deletion_cause
+                                                                       : timeline::Cause::kUnknown)};
   }
   catalog::CatalogEditor catalog_editor() {
     return {catalog, registry, registry_moment(), catalog_changes, registry_changes};
@@ -81,7 +85,10 @@ struct Tables {
   void settle_catalog();
 
   /// Adds an event of the running command to the timeline, with the command's time, revision and author.
-  void record(timeline::Event event);
+  /// `ttl`: see Timeline::add().
+  void record(timeline::Event event, milliseconds ttl = {});
+  /// `given` must outlive the running command.
+  void set_reason(const EndReason& given) { reason = given.empty() ? nullptr : &given; }
 
   /// The lowest revision as of which the configuration can be read.
   Revision first_readable() const;
@@ -91,10 +98,12 @@ struct Tables {
   /// Ends leases and removes what is attached to them: all at one revision, unless a lease has more than one
   /// command may remove (state/removal_room.h). Below level::kSecondRelease that is limits::kLeaseEndBatch
   /// things. A lease that has more stays, and is dead for every purpose.
-  void end_leases(const std::vector<LeaseId>& ending);
+  void end_leases(const std::vector<LeaseId>& ending, timeline::Cause cause);
 
-  Index applied;  ///< the running command's
-  UserId author;  ///< of the running command; zero: nobody who was logged in
+  Index applied;                      ///< the running command's
+  UserId author;                      ///< of the running command; zero: nobody who was logged in
+  const EndReason* reason = nullptr;  ///< of the running command; null: its client gave none
+  timeline::Cause deletion_cause = timeline::Cause::kRequest;  ///< differs only during end_leases()
   ClusterTime time{0};
   WallTime wall_time{0};  ///< of the newest command; only CorrectWallTime sets it back
   WallCorrections wall_corrections;
@@ -133,6 +142,7 @@ struct Tables {
   std::vector<lock::Change> lock_changes;
   std::vector<catalog::Change> catalog_changes;
   std::vector<timeline::Event> lost_key_locks;  ///< without their causes
+  std::map<LeaseId, milliseconds> ended_ttls;   ///< of the ended leases that had instances
 
   const lock::LockTable::IsLive is_live = [this](LeaseId lease) { return leases.is_live(lease); };
 };

@@ -21,6 +21,22 @@ namespace {
 constexpr int kNotRun = 126;
 constexpr int kNotFound = 127;
 
+std::string fatal_signal_name(int signal) {
+  constexpr std::array<std::pair<int, const char*>, 9> kNames = {{{SIGKILL, "SIGKILL"},
+                                                                  {SIGSEGV, "SIGSEGV"},
+                                                                  {SIGABRT, "SIGABRT"},
+                                                                  {SIGBUS, "SIGBUS"},
+                                                                  {SIGILL, "SIGILL"},
+                                                                  {SIGFPE, "SIGFPE"},
+                                                                  {SIGPIPE, "SIGPIPE"},
+                                                                  {SIGQUIT, "SIGQUIT"},
+                                                                  {SIGXCPU, "SIGXCPU"}}};
+  for (const auto& [number, name] : kNames) {
+    if (number == signal) return name;
+  }
+  return "signal " + std::to_string(signal);
+}
+
 std::vector<char*> pointers(std::vector<std::string>& texts) {
   std::vector<char*> result;
   for (std::string& text : texts) result.push_back(text.data());
@@ -124,6 +140,7 @@ std::optional<int> ChildProcess::collect() {
   for (pid_t ended = 0; (ended = waitpid(-1, &how, WNOHANG)) > 0;) {
     if (ended != process_ || status_) continue;
     status_ = exit_status_of(how);
+    was_signalled_ = WIFSIGNALED(how);
     // What a command leaves behind that ended by itself is no part of it.
     awaits_rest_ = WIFSIGNALED(how) || is_told_to_end_ || rest_ == Rest::kAlways;
     const bool group_knows = !signal_command_only_ && (is_told_to_end_ || comes_from_keys(WTERMSIG(how)));
@@ -146,8 +163,21 @@ void ChildProcess::terminate_rest(bool group_knows) const {
   }
 }
 
+client::EndReason ChildProcess::end_reason() const {
+  using Kind = client::EndReason::Kind;
+  const int status = status_.value_or(0);
+  const int signal = status - 128;  // also for a shell that reports the signal of its child
+  // A service manager or a terminal can signal the command before it signals this process.
+  if (is_stop_requested_ || signal == SIGTERM || signal == SIGINT || signal == SIGHUP)
+    return {Kind::kFinished, "stopped on request"};
+  if (status == 0) return {};
+  return {Kind::kFailed, was_signalled_ ? "killed by " + fatal_signal_name(signal)
+                                        : "exit status " + std::to_string(status)};
+}
+
 void ChildProcess::pass_on(Signal signal) {
   const bool ends = tells_to_end(signal.number);
+  if (ends && signal.number != SIGHUP && !status_) is_stop_requested_ = true;
   const bool is_first_key = ends && signal.is_from_terminal && !std::exchange(saw_key_, true);
   if (status_) {
     // The first Ctrl-C is the one that has ended the command: the rest has it, and may be cleaning up.

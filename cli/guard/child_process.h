@@ -12,6 +12,7 @@
 
 #include "cli/guard/descendants.h"
 #include "cli/guard/signals.h"
+#include "holdfast/end_reason.h"
 
 namespace holdfast::cli {
 
@@ -58,6 +59,8 @@ class ChildProcess {
   /// Once that has ended, a signal that tells to end is for the rest. With Launch::signal_command_only, the
   /// other processes get no termination signal until the first process has exited.
   void pass_on(Signal signal);
+  /// Requires: collect() has returned the exit status.
+  client::EndReason end_reason() const;
   const Descendants& descendants() const { return descendants_; }
 
  private:
@@ -73,7 +76,9 @@ class ChildProcess {
   pid_t process_ = -1;
   pid_t group_ = -1;  ///< in which it began
   std::optional<int> status_;
+  bool was_signalled_ = false;  ///< a signal has ended the first process
   bool is_told_to_end_ = false;
+  bool is_stop_requested_ = false;  ///< the same without SIGHUP, which makes many servers reload
   bool saw_key_ = false;
   bool awaits_rest_ = false;
 };

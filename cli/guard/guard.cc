@@ -201,8 +201,10 @@ Guard::End Guard::watch(ChildProcess& command, const GuardedLock& held, Supervis
     return Supervisor::Events{status.has_value(), wrapper_gone_at_.has_value()};
   };
   if (supervisor.supervise(await_events, tree_of(command.descendants(), record_.deadlines)) && status)
-    return {End::Cause::kFinished, *status};
-  return {wrapper_gone_at_ ? End::Cause::kWrapperKilled : End::Cause::kLost};
+    return {End::Cause::kFinished, *status, command.end_reason()};
+  if (!wrapper_gone_at_) return {End::Cause::kLost};
+  return {
+      End::Cause::kWrapperKilled, 0, {client::EndReason::Kind::kFailed, "the holdfast process was killed"}};
 }
 
 void Guard::detach(int status) const {

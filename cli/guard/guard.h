@@ -64,6 +64,7 @@ class Guard {
   struct End {
     enum class Cause { kFinished, kNotStarted, kLost, kWrapperKilled } cause;
     int exit_status = 0;  ///< of the first two
+    client::EndReason reason = {};
   };
 
   Guard(int wrapper, Record& record, Signals& signals)

@@ -332,6 +332,8 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
 
   const Guard::End end = run_command(context, arguments, guard, *held, news);
   if (end.cause == Cause::kNotStarted) return cancel(lock, end.exit_status);
+  lock.set_end_reason(end.cause == Cause::kLost ? client::EndReason{client::EndReason::Kind::kLostContact}
+                                                : end.reason);
   const bool has_lock_delay = arguments.lock_delay > milliseconds(0);
   if (end.cause == Cause::kLost) {
     complain("lock " + arguments.name + " was lost" + describe_unlock(context, lock) +

@@ -97,15 +97,25 @@ std::string ending_name(client::PastHolder::Ending ending) {
   return number < kNames.size() ? kNames[number] : "unknown";
 }
 
+std::string reason_kind_name(client::EndReason::Kind kind) {
+  constexpr std::array kNames = {"finished", "failed", "lost_contact"};
+  const auto number = static_cast<std::size_t>(kind);
+  return number < kNames.size() ? kNames[number] : "unknown";
+}
+
+std::string past_end_text(const client::PastHolder& holder) {
+  std::string text = ending_name(holder.ending);
+  if (!holder.reason.empty()) text += "; " + reason_kind_name(holder.reason.kind);
+  if (!holder.reason.text.empty()) text += ": " + holder.reason.text;
+  return holder.unlocked_by.empty() ? text : text + "; " + unlock_text(holder);
+}
+
 std::string past_text(const std::vector<client::PastHolder>& past) {
   std::vector<std::vector<std::string>> rows{
       {"TOKEN", "OWNER", "MODE", "WAITED", "HELD", "UNTIL", "END", "RUN"}};
   for (const client::PastHolder& holder : past) {
-    rows.push_back(
-        {std::to_string(holder.token), or_dash(holder.owner), holder.mode, about(holder.waited),
-         about(holder.held), moment_text(holder.ended),
-         ending_name(holder.ending) + (holder.unlocked_by.empty() ? "" : "; " + unlock_text(holder)),
-         holder.once});
+    rows.push_back({std::to_string(holder.token), or_dash(holder.owner), holder.mode, about(holder.waited),
+                    about(holder.held), moment_text(holder.ended), past_end_text(holder), holder.once});
   }
   return table_text(std::move(rows));
 }
@@ -163,6 +173,8 @@ Json past_json(const client::PastHolder& holder) {
                {"ending", ending_name(holder.ending)}};
   add_unlock(holder, json);
   if (!holder.once.empty()) json["once"] = holder.once;
+  if (!holder.reason.empty())
+    json["reason"] = {{"kind", reason_kind_name(holder.reason.kind)}, {"text", holder.reason.text}};
   return json;
 }
 

@@ -10,12 +10,12 @@ namespace holdfast::client {
 namespace {
 
 // The library's enums have the numbers of the schema.
-static_assert(static_cast<int>(TimelineEvent::Kind::kCluster) ==
-              static_cast<int>(schema::Events::Kind::CLUSTER));
-static_assert(static_cast<int>(TimelineEvent::Type::kKeyDeleted) ==
-              static_cast<int>(schema::Events::Type::KEY_DELETED));
-static_assert(static_cast<int>(TimelineEvent::Cause::kCluster) ==
-              static_cast<int>(schema::Events::Cause::CLUSTER));
+static_assert(static_cast<int>(TimelineEvent::Kind::kPolicy) ==
+              static_cast<int>(schema::Events::Kind::POLICY));
+static_assert(static_cast<int>(TimelineEvent::Type::kRuleChanged) ==
+              static_cast<int>(schema::Events::Type::RULE_CHANGED));
+static_assert(static_cast<int>(TimelineEvent::Cause::kLostContact) ==
+              static_cast<int>(schema::Events::Cause::LOST_CONTACT));
 
 void write_timeline_filter(const TimelineOptions& options, schema::Events::Filter::Builder filter) {
   auto kinds = filter.initKinds(static_cast<unsigned>(options.kinds.size()));
@@ -42,7 +42,8 @@ TimelinePage read_timeline_page(schema::Events::EventList::Reader list) {
                            .name = string_of(event.getName()),
                            .key = string_of(event.getKey()),
                            .id = string_of(event.getId()),
-                           .detail = string_of(event.getDetail())});
+                           .detail = string_of(event.getDetail()),
+                           .reason = string_of(event.getReason())});
   }
   for (const auto retention : list.getComplete()) {
     page.complete.push_back(

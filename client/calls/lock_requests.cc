@@ -66,11 +66,12 @@ std::vector<client::LockInfo> read_locks(capnp::List<Locks::Lock>::Reader list) 
 client::LockReport read_report(Locks::Report::Reader in) {
   client::LockReport report{read_locks(in.getLocks()), {}, {}, in.getDigest()};
   for (const auto past : in.getPast()) {
-    report.past.push_back(
-        {past.getToken(), mode_name(past.getMode()), string_of(past.getOwner()), time_of(past.getWaitedMs()),
-         time_of(past.getHeldMs()), std::chrono::sys_time<milliseconds>(time_of(past.getEndedMs())),
-         enum_of<client::PastHolder::Ending>(past.getEnding()), string_of(past.getUnlockedBy()),
-         string_of(past.getUnlockedWhy()), string_of(past.getOnce())});
+    report.past.push_back({past.getToken(), mode_name(past.getMode()), string_of(past.getOwner()),
+                           time_of(past.getWaitedMs()), time_of(past.getHeldMs()),
+                           std::chrono::sys_time<milliseconds>(time_of(past.getEndedMs())),
+                           enum_of<client::PastHolder::Ending>(past.getEnding()),
+                           string_of(past.getUnlockedBy()), string_of(past.getUnlockedWhy()),
+                           string_of(past.getOnce()), read_end_reason<client::EndReason>(past)});
   }
   for (const auto cycle : in.getCycles()) {
     std::vector<client::Blocked>& waits = report.cycles.emplace_back();

@@ -6,6 +6,7 @@
 
 #include "base/instance_choice.h"
 #include "client/calls/pages.h"
+#include "client/calls/requests.h"
 #include "client/calls/wire.h"
 #include "client/checks/check_rules.h"
 #include "client/client_impl.h"
@@ -90,11 +91,13 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
 }
 
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,
-                                     Instant deadline, std::uint64_t sequence) {
+                                     Instant deadline, std::uint64_t sequence,
+                                     const client::EndReason& reason) {
   Request about{"deregister \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever,
                 deadline, bool(lease)};
-  auto send = [service, id, lease, sequence](const Attempt& attempt) {
+  auto send = [service, id, lease, sequence, reason](const Attempt& attempt) {
     auto request = attempt.link.registry().deregisterRequest();
+    write_end_reason(reason, request);
     attempt.fill(request.initCall());
     request.setService(as_text(service));
     request.setId(as_text(id));
@@ -114,12 +117,13 @@ kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::s
         });
   };
   return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)))
-      .then(
-          [&engine, service, id, lease, deadline, sequence](Result<void> done) -> kj::Promise<Result<void>> {
-            // A restore has lowered the feature level.
-            const bool falls_back = !done && sequence != 0 && done.error().code == Errc::kNotEnabled;
-            return falls_back ? deregister(engine, service, id, lease, deadline) : done;
-          });
+      .then([&engine, service, id, lease, deadline, sequence,
+             reason](Result<void> done) -> kj::Promise<Result<void>> {
+        if (rejects_reason(done, reason)) return deregister(engine, service, id, lease, deadline, sequence);
+        // A restore has lowered the feature level.
+        const bool falls_back = !done && sequence != 0 && done.error().code == Errc::kNotEnabled;
+        return falls_back ? deregister(engine, service, id, lease, deadline) : done;
+      });
 }
 
 kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "client/link/engine.h"
+#include "holdfast/end_reason.h"
 #include "holdfast/types.h"
 #include "schema/api.capnp.h"
 
@@ -25,7 +26,8 @@ kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string serv
 /// `lease` zero: whoever registered it; then it is stamped, for a repetition could hit a successor. With a
 /// lease, an instance that is gone when an earlier attempt may have removed it counts as removed.
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,
-                                     Instant deadline, std::uint64_t sequence = 0);
+                                     Instant deadline, std::uint64_t sequence = 0,
+                                     const client::EndReason& reason = {});
 /// `lease` zero: under any lease; then it is stamped, for a repetition could undo another's mark.
 kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,
                                         client::CheckResult result, LeaseId lease, Instant deadline,

@@ -36,12 +36,19 @@ kj::Promise<Result<Granted>> grant_lease(Caller& caller, std::string what, milli
   });
 }
 
-kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant deadline) {
-  return without_value(caller.call<Nothing>(
-      {"revoke a lease", session::Repeat::kHarmless, deadline}, [lease](const Attempt& attempt) {
+bool rejects_reason(const Result<void>& result, const client::EndReason& reason) {
+  return !result && !reason.empty() &&
+         (result.error().code == Errc::kNotEnabled || result.error().code == Errc::kInvalidArgument);
+}
+
+kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant deadline,
+                                       const client::EndReason& reason) {
+  auto revoked = without_value(caller.call<Nothing>(
+      {"revoke a lease", session::Repeat::kHarmless, deadline}, [lease, reason](const Attempt& attempt) {
         auto request = attempt.link.leases().revokeRequest();
         attempt.fill(request.initCall());
         request.setLease(lease.value());
+        write_end_reason(reason, request);
         return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; })
             .then([repeated = attempt.repeated](Result<Nothing> result) -> Result<Nothing> {
               if (!result && repeated && result.error().code == Errc::kLeaseNotFound) {
@@ -50,6 +57,11 @@ kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant de
               return result;
             });
       }));
+  if (reason.empty()) return revoked;
+  return revoked.then([&caller, lease, deadline, reason](Result<void> done) -> kj::Promise<Result<void>> {
+    if (rejects_reason(done, reason)) return revoke_lease(caller, lease, deadline);
+    return done;
+  });
 }
 
 kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant deadline) {
@@ -69,12 +81,13 @@ kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant dead
 kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant deadline,
                                         std::function<bool()> is_safe) {
   Request about{"release \"" + release.lock + "\"", session::Repeat::kHarmless, deadline, true};
-  auto ask = [release = std::move(release), is_safe = std::move(is_safe)](const Attempt& attempt) {
+  auto ask = [release, is_safe](const Attempt& attempt) {
     auto request = attempt.link.locks().releaseRequest();
     attempt.fill(request.initCall());
     request.setLock(as_text(release.lock));
     request.setToken(release.token.value());
     if (!release.successor.empty()) request.setSuccessor(as_text(release.successor));
+    write_end_reason(release.reason, request);
     return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; })
         .then([is_safe, repeated = attempt.repeated](Result<Nothing> result) -> Result<Nothing> {
           if (result || result.error().code != Errc::kNotHolder) return result;
@@ -83,7 +96,13 @@ kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant
           return is_copy && is_safe() ? Nothing{} : result;
         });
   };
-  return without_value(caller.call<Nothing>(std::move(about), std::move(ask)));
+  auto released = without_value(caller.call<Nothing>(std::move(about), std::move(ask)));
+  if (release.reason.empty()) return released;
+  return released.then([&caller, release = std::move(release), deadline,
+                        is_safe = std::move(is_safe)](Result<void> done) -> kj::Promise<Result<void>> {
+    if (!rejects_reason(done, release.reason)) return done;
+    return release_claim(caller, {release.lock, release.token, release.successor}, deadline, is_safe);
+  });
 }
 
 kj::Promise<Result<Token>> downgrade_claim(Caller& caller, const Claim& claim, Token token,

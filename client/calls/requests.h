@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "client/calls/caller.h"
+#include "holdfast/end_reason.h"
 
 /// The calls with which the SDK looks after its own leases and claims. All of them may be repeated without
 /// harm, so none needs a stamp. Thread: the I/O thread.
@@ -25,8 +26,11 @@ struct Granted {
 kj::Promise<Result<Granted>> grant_lease(Caller& caller, std::string what, milliseconds ttl, Instant deadline,
                                          session::Repeat repeat = session::Repeat::kHarmless,
                                          LeaseId wanted = {});
+/// Whether to repeat a request without its reason, because a restore may have lowered the feature level.
+bool rejects_reason(const Result<void>& result, const client::EndReason& reason);
 /// A lease that is gone when an earlier attempt may have ended it counts as revoked.
-kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant deadline);
+kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant deadline,
+                                       const client::EndReason& reason = {});
 /// One claim of one lease in one lock.
 struct Claim {
   std::string lock;
@@ -39,6 +43,7 @@ struct Release {
   std::string lock;
   Token token;
   std::string successor;  ///< of a leader; empty: the next candidate
+  client::EndReason reason = {};
 };
 /// If a retry, or a copy that a proxy made, finds the hold gone while `is_safe` is true, an earlier attempt
 /// released it, and the call succeeds. Errors: kNotHolder, kUnavailable, kUnknown.

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <deque>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -21,6 +22,23 @@
 namespace holdfast::client {
 
 enum class OnDestruction { kWaitForRelease, kReleaseInBackground };
+
+/// Tracks whether a guard must report an exception that destroys it.
+class UnreportedException {
+ public:
+  /// A coroutine is cancelled with an exception too, so only the guards of the blocking API report one.
+  explicit UnreportedException(OnDestruction on_destruction)
+      : is_blocking_(on_destruction == OnDestruction::kWaitForRelease) {}
+
+  void reason_given() { has_reason_ = true; }
+  bool has_reason() const { return has_reason_; }
+  bool is_unwinding() const { return is_blocking_ && !has_reason_ && std::uncaught_exceptions() > before_; }
+
+ private:
+  const bool is_blocking_;
+  const int before_ = std::uncaught_exceptions();
+  std::atomic<bool> has_reason_ = false;
+};
 
 class Lock::Impl {
  public:
@@ -47,6 +65,8 @@ class Lock::Impl {
   /// Other guards of a reentrant lock may keep its lease after this one's release.
   Duration safe_for() const { return released_ ? Duration(0) : held_.lease->safe_for(); }
   LeaseId expose_lease();
+  void set_end_reason(EndReason reason);
+  bool has_end_reason() const { return exception_.has_reason(); }
   Result<void> release(sdk::ReleaseOptions options = {});
   Result<void> proclaim(std::string value);
   /// The guard counts as released from this call on, so the result must be started. Errors: kNotHolder.
@@ -59,6 +79,7 @@ class Lock::Impl {
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   const sdk::HeldLock held_;
   const OnDestruction on_destruction_;
+  UnreportedException exception_{on_destruction_};
   std::atomic<bool> released_ = false;
   std::atomic<bool> is_lease_exposed_ = false;  // before the release
 };
@@ -72,6 +93,7 @@ class Registration::Impl {
 
   const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
   const sdk::Registered& registered() const { return registered_; }
+  void set_end_reason(EndReason reason);
   Result<void> deregister(std::optional<milliseconds> limit = std::nullopt);
   /// The caller must then end the keeper. Errors: kInstanceNotFound, from the second call on.
   Result<void> prepare_deregister();
@@ -80,6 +102,7 @@ class Registration::Impl {
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   const sdk::Registered registered_;
   const OnDestruction on_destruction_;
+  UnreportedException exception_{on_destruction_};
   bool over_ = false;  ///< touched by the guard's owner only
 };
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <limits>
+#include "base/end_reason.h"
 #include "base/text.h"
 #include "client/calls/lock_requests.h"
 #include "client/calls/transaction_requests.h"
@@ -151,6 +152,7 @@ Lock::Impl::~Impl() {
   if (released_) {
     return;
   }
+  if (exception_.is_unwinding()) set_end_reason({EndReason::Kind::kFailed, "exception"});
   if (on_destruction_ == OnDestruction::kWaitForRelease && held_.lease->is_safe() &&
       !runtime_->on_io_thread()) {
     // So that the lock is free, also for this client, when the guard is gone.
@@ -161,6 +163,15 @@ Lock::Impl::~Impl() {
     if (auto* claim = engine.find<sdk::LockClaim>(number)) {
       engine.spawn(claim->release(guard, {}).ignoreResult());
     }
+  });
+}
+
+void Lock::Impl::set_end_reason(EndReason reason) {
+  exception_.reason_given();
+  if (released_) return;
+  reason.text = utf8_prefix(reason.text, holdfast::EndReason::kMaxTextBytes);
+  runtime_->post([number = held_.number, reason = std::move(reason)](sdk::Engine& engine) {
+    if (auto* claim = engine.find<sdk::LockClaim>(number)) claim->set_end_reason(reason);
   });
 }
 
@@ -234,6 +245,8 @@ Result<TransactionResult> Lock::transact(const Transaction& transaction) const {
     return impl_->runtime()->run<TransactionResult>(std::move(start), holdfast::Errc::kUnknown);
   });
 }
+void Lock::set_end_reason(EndReason reason) { impl_->set_end_reason(std::move(reason)); }
+bool Lock::has_end_reason() const { return impl_->has_end_reason(); }
 Result<void> Lock::release() { return impl_->release(); }
 Result<void> Lock::cancel() { return impl_->release({.cancel = true}); }
 

@@ -121,6 +121,10 @@ kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, ReleaseOptions
   });
 }
 
+void LockClaim::set_end_reason(client::EndReason reason) {
+  if (claim_.lease() && claim_.lease()->accepts_reasons()) end_reason_ = std::move(reason);
+}
+
 void LockClaim::hold_ended(const Result<void>& result) {
   if (claim_.state() != State::kReleasing) return;  // close() has released it too
   const bool is_over = result || result.error().code == Errc::kNotHolder;
@@ -193,7 +197,7 @@ kj::Promise<Result<void>> LockClaim::end_hold() {
 }
 
 kj::Promise<Result<void>> LockClaim::send_release(const std::string& successor, Instant deadline) {
-  return release_claim(engine_.caller(), {name_, claim_.token(), successor}, deadline,
+  return release_claim(engine_.caller(), {name_, claim_.token(), successor, end_reason_}, deadline,
                        [this] { return lease_state_->is_safe(); });
 }
 
@@ -235,6 +239,7 @@ void LockClaim::lease_lost(Error why) {
   stop_holding();
   lease_state_->lose(why);
   if (wish_.interrupt) wish_.interrupt();
+  if (why.code == Errc::kUnavailable) set_end_reason({client::EndReason::Kind::kLostContact});
   engine_.warn("lost the lock \"" + name_ + "\": " + why.message);
   withdraw();
   for (const auto& guard : guards_) {
@@ -281,14 +286,15 @@ void LockClaim::clean_up(const session::Cleanup& cleanup) {
   Caller& caller = engine_.caller();
   kj::Promise<Result<void>> first = Result<void>();
   if (cleanup.first == First::kRelease && !release_options_.cancel) {
-    first = release_claim(caller, {name_, claim_.token(), release_options_.successor}, over,
+    first = release_claim(caller, {name_, claim_.token(), release_options_.successor, end_reason_}, over,
                           [] { return false; });
   } else if (cleanup.first != First::kNothing) {
     first = cancel_claim(caller, {name_, cleanup.lease, number_, cleanup.sequence}, over);
   }
-  engine_.remote_release(first.then([&caller, lease = cleanup.lease, over](const Result<void>&) {
-    return revoke_lease(caller, lease, over).ignoreResult();
-  }));
+  engine_.remote_release(
+      first.then([&caller, lease = cleanup.lease, over, reason = end_reason_](const Result<void>&) {
+        return revoke_lease(caller, lease, over, reason).ignoreResult();
+      }));
 }
 
 Error LockClaim::named(Errc code, const std::string& message) const {

@@ -61,6 +61,9 @@ class LockClaim final : public Task {
   /// downgrades. Errors: kNotHolder, kUnavailable, kUnknown.
   kj::Promise<Result<void>> release(std::uint64_t guard, ReleaseOptions options);
 
+  /// For the release or the revocation that ends the hold.
+  void set_end_reason(client::EndReason reason);
+
   /// The cluster has reported that `token` does not hold the lock.
   void token_rejected(Token token);
 
@@ -147,6 +150,7 @@ class LockClaim final : public Task {
   std::shared_ptr<std::atomic<Token>> read_token_;  // owners: see HeldLock
   std::unique_ptr<OuterHold> outer_;                ///< of a nested reader
   ReleaseOptions release_options_;                  ///< of the last guard
+  client::EndReason end_reason_;
   bool is_closed_ = false;  ///< the release that close() started uses the claim until the engine ends
   /// Since the cluster was last seen to be in order.
   std::optional<session::Retry> trouble_;

@@ -1,10 +1,13 @@
 #include "holdfast/recipes.h"
 
+#include <cxxabi.h>
 #include <kj/timer.h>
 
 #include <algorithm>
 #include <condition_variable>
+#include <cstdlib>
 #include <exception>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -54,6 +57,31 @@ class LeadCanceller final : public sdk::Task {
 
 bool is_temporary_failure(Errc code) {
   return code == Errc::kUnavailable || code == Errc::kOverloaded || code == Errc::kUnknown;
+}
+
+/// Requires: an exception is being handled.
+std::string exception_type() {
+  const std::type_info* const type = abi::__cxa_current_exception_type();
+  const std::unique_ptr<char, decltype(&std::free)> name(
+      type != nullptr ? abi::__cxa_demangle(type->name(), nullptr, nullptr, nullptr) : nullptr, &std::free);
+  return name ? name.get() : "exception";
+}
+
+/// Runs the work, and reports its error with the release, unless the work was asked to stop.
+template <typename Work>
+Result<void> run_reported(Lock& lock, const Work& work, const std::stop_token& stop = {}) {
+  const auto report = [&](std::string type) {
+    if (lock.has_end_reason()) return;
+    stop.stop_requested() ? lock.set_end_reason({}) : lock.mark_failed(std::move(type));
+  };
+  try {
+    Result<void> result = work();
+    if (!result && result.error().code != Errc::kCancelled) report("holdfast::client::Error");
+    return result;
+  } catch (...) {
+    report(exception_type());
+    throw;
+  }
 }
 
 /// One call of lead(). Ref: docs/internals/client-recipes.md. Thread: the caller's.
@@ -125,7 +153,8 @@ class LeadLoop {
     const auto is_interrupted = [&] { return stop.stop_requested() || !leadership.is_safe(); };
     Result<void> result;
     try {
-      result = work_(leadership, stop);
+      result = run_reported(
+          leadership, [&] { return work_(leadership, stop); }, stop);
     } catch (const tl::bad_expected_access<Error>& failure) {
       result = tl::unexpected(failure.error());
     } catch (const std::exception& failure) {
@@ -183,7 +212,7 @@ Result<RunOutcome> Client::run_once(std::string name, std::string run, OnceJob j
   options.once = std::move(run);
   options.queue = true;  // otherwise kLockHeld could also mean that an earlier run still holds the lock
   Result<Lock> held = lock(std::move(name), std::move(options));
-  if (held) return job(*held).map([] { return RunOutcome::kRan; });
+  if (held) return run_reported(*held, [&] { return job(*held); }).map([] { return RunOutcome::kRan; });
   if (held.error().code == Errc::kLockHeld) return RunOutcome::kClaimedElsewhere;
   if (held.error().code == Errc::kUnknown) return RunOutcome::kUnknown;
   return tl::unexpected(std::move(held.error()));

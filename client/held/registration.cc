@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/end_reason.h"
+#include "base/text.h"
 #include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/guards.h"
@@ -72,6 +74,7 @@ Registration::Impl::~Impl() {
   if (over_) {
     return;
   }
+  if (exception_.is_unwinding()) set_end_reason({EndReason::Kind::kFailed, "exception"});
   if (on_destruction_ == OnDestruction::kWaitForRelease && registered_.lease->is_safe() &&
       !runtime_->on_io_thread()) {
     static_cast<void>(deregister());
@@ -83,6 +86,14 @@ Registration::Impl::~Impl() {
     }
   });
   await_check(*runtime_, registered_, kCheckEndLimit);
+}
+
+void Registration::Impl::set_end_reason(EndReason reason) {
+  exception_.reason_given();
+  reason.text = utf8_prefix(reason.text, holdfast::EndReason::kMaxTextBytes);
+  runtime_->post([number = registered_.number, reason = std::move(reason)](sdk::Engine& engine) {
+    if (auto* keeper = engine.find<sdk::RegistrationKeeper>(number)) keeper->set_end_reason(reason);
+  });
 }
 
 Result<void> Registration::Impl::prepare_deregister() {
@@ -121,6 +132,7 @@ Result<void> Registration::update(Instance instance) {
       [instance = std::move(instance)](sdk::RegistrationKeeper& keeper) { return keeper.update(instance); });
 }
 
+void Registration::set_end_reason(EndReason reason) { impl_->set_end_reason(std::move(reason)); }
 Result<void> Registration::deregister() { return impl_->deregister(); }
 Result<void> Registration::deregister(milliseconds limit) {
   return impl_->deregister(sdk::clamp_limit(limit));

@@ -528,13 +528,11 @@ kj::Promise<Result<void>> RegistrationKeeper::end(std::optional<milliseconds> li
   }
   const milliseconds longest = engine_.options().call_timeout;
   const Instant deadline = now() + std::min(limit.value_or(longest), longest);
-  const auto request = registration_.begin(Write::kNone);
-  return deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence)
-      .then([this](Result<void> done) {
-        revoke_later();
-        engine_.discard(number_);
-        return done;
-      });
+  return send_deregistration(deadline).then([this](Result<void> done) {
+    revoke_later();
+    engine_.discard(number_);
+    return done;
+  });
 }
 
 void RegistrationKeeper::close() {
@@ -542,16 +540,21 @@ void RegistrationKeeper::close() {
   halt();
   lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
   if (!lease()) return;
-  const auto request = registration_.begin(Write::kNone);
-  engine_.keeper().drop(request.lease);
-  registration_.lease_lost();
   // An instance that only goes with its lease counts as lost, and resolvers may go on calling it.
   const Instant deadline = engine_.call_deadline();
-  engine_.remote_release(
-      deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence)
-          .then([&engine = engine_, lease = request.lease, deadline](const Result<void>&) {
-            return revoke_lease(engine.caller(), lease, deadline).ignoreResult();
-          }));
+  const LeaseId own = lease();
+  auto deregistered = send_deregistration(deadline);
+  engine_.keeper().drop(own);
+  registration_.lease_lost();
+  engine_.remote_release(deregistered.then([&engine = engine_, own, deadline](const Result<void>&) {
+    return revoke_lease(engine.caller(), own, deadline).ignoreResult();
+  }));
+}
+
+kj::Promise<Result<void>> RegistrationKeeper::send_deregistration(Instant deadline) {
+  const auto request = registration_.begin(Write::kNone);
+  return deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence,
+                    registration_.lease()->accepts_reasons() ? end_reason_ : client::EndReason());
 }
 
 void RegistrationKeeper::revoke_later() {

@@ -39,6 +39,7 @@ class RegistrationKeeper final : public Task {
   /// The result is that of the first try; it is sent again until it is delivered.
   kj::Promise<Result<void>> mark(client::CheckResult result);
   kj::Promise<Result<void>> update(client::Instance instance);
+  void set_end_reason(client::EndReason reason) { end_reason_ = std::move(reason); }
 
   void close() override;
 
@@ -90,6 +91,8 @@ class RegistrationKeeper final : public Task {
   std::string named(const std::string& message) const;
   /// Tells the owner, and does not register again.
   void stop(Error why);
+  /// Requires: a lease.
+  kj::Promise<Result<void>> send_deregistration(Instant deadline);
   void revoke_later();
   LeaseId lease() const { return registration_.lease_id(); }
 
@@ -101,6 +104,7 @@ class RegistrationKeeper final : public Task {
   std::shared_ptr<client::Checker> checker_;  // owners: see Registered
   /// The properties before an update that an outage has deferred.
   std::optional<client::Instance> before_update_;
+  client::EndReason end_reason_;
 
   session::Registration registration_;
   std::shared_ptr<LeaseState> lease_state_;  // owners: see Registered

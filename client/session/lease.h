@@ -91,6 +91,7 @@ class Lease {
 
   // --- Requests under the lease
 
+  bool accepts_reasons() const { return level_ >= kJudgedClaimsLevel; }
   /// Returns: the number for a new request, or zero if the cluster does not order requests.
   std::uint64_t next_sequence();
   /// Returns: whether the error may concern only the sequence number. Later requests then have none.

@@ -12,10 +12,18 @@ constexpr std::uint64_t kQuotaPerTimelineByte = 8;
 
 }  // namespace
 
-void TimelineDuty::start_leading() {
+void TimelineDuty::start_leading(ElectionReason election) {
+  election_ = std::move(election);
   is_new_leader_ = is_record_due_ = true;
   user_.clear();
   counted_ = machine_.tables().timeline.last_number();
+}
+
+void TimelineDuty::members_checked(SilentMembers silent) {
+  silent_ = std::move(silent);
+  for (const auto& [id, member] : machine_.tables().timeline.rows().members.all()) {
+    if (silent_.since.contains(id) != (member.silent_since != WallTime(0))) is_record_due_ = true;
+  }
 }
 
 std::optional<state::RecordCluster> TimelineDuty::run(Instant now, const raft::Membership& membership,
@@ -36,8 +44,16 @@ std::optional<state::RecordCluster> TimelineDuty::run(Instant now, const raft::M
   state::RecordCluster record;
   for (const raft::Member& voter : membership.voters) record.members[voter.id] = {voter.name, true};
   for (const raft::Member& learner : membership.learners) record.members[learner.id] = {learner.name, false};
+  for (const auto& [id, since] : silent_.since) {
+    if (record.members.contains(id)) record.members[id].silent_since = since;
+  }
+  record.disconnected = silent_.disconnected;
   if (std::exchange(is_new_leader_, false)) {
     record.new_leader = name_;
+    if (machine_.feature_level() >= state::level::kReasons) {
+      record.election_reason = election_.text;
+      record.is_election_requested = election_.is_requested;
+    }
   } else if (std::ranges::equal(record.members, machine_.tables().timeline.rows().members.all())) {
     return std::nullopt;
   }
@@ -61,7 +77,9 @@ void TimelineDuty::count_losses() {
     const timeline::Event& event = row->second;
     const bool is_instance = event.type == Type::kInstanceExpired;
     const bool is_lock = event.type == Type::kLockLost || event.type == Type::kKeyLockLost;
-    if ((!is_instance && !is_lock) || event.cause == timeline::Cause::kLeaseRevoked) continue;
+    const bool was_given_up =
+        event.cause == timeline::Cause::kLeaseRevoked || event.cause == timeline::Cause::kFailed;
+    if ((!is_instance && !is_lock) || was_given_up) continue;
     (is_instance ? counters_.instances_expired : counters_.locks_lost).add();
     Unlogged& unlogged = is_instance ? instances_ : locks_;
     ++unlogged.count;

@@ -7,6 +7,7 @@
 #include "base/logging.h"
 #include "base/time.h"
 #include "node/counters.h"
+#include "node/leader/cluster_observer.h"
 #include "raft/types.h"
 #include "state/machine.h"
 
@@ -19,7 +20,8 @@ class TimelineDuty {
   TimelineDuty(std::string name, const state::Machine& machine, Counters& counters, LogSink& logging)
       : name_(std::move(name)), machine_(machine), counters_(counters), logging_(logging) {}
 
-  void start_leading();
+  void start_leading(ElectionReason election = {});
+  void members_checked(SilentMembers silent);
   void membership_changed() { is_record_due_ = true; }
   /// The next record names this user. Empty for a change that the members have decided.
   void membership_requested(std::string user) { user_ = std::move(user); }
@@ -50,6 +52,8 @@ class TimelineDuty {
 
   bool is_new_leader_ = false;
   bool is_record_due_ = false;
+  ElectionReason election_;
+  SilentMembers silent_;
   std::string user_;
   std::uint64_t counted_ = 0;  // the number of the last event that was examined
   Unlogged instances_, locks_;

@@ -88,7 +88,8 @@ class HiddenItem {
   Found in(const EventList& list) const {
     for (const timeline::Event& event : list.events) {
       const auto group =
-          event.type >= timeline::Type::kKeyPut ? timeline::Group::kKeyLocks : timeline::group_of(event.type);
+          timeline::is_key_change(event.type) ? timeline::Group::kKeyLocks : timeline::group_of(event.type);
+      if (group == timeline::Group::kPolicy) continue;  // they would be omitted, and fail no request
       constexpr std::array kSubjects = {Use::What::kServices, Use::What::kLocks, Use::What::kKeys,
                                         Use::What::kCluster};
       Use use{Use::How::kRead, kSubjects.at(static_cast<std::size_t>(group))};

@@ -38,7 +38,7 @@ void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::Ke
   out.setLease(row.lease().value());
   out.setChangedMs(count_of(row.time()));
   if (!row.user().empty()) out.setChangedBy(as_text(std::string(row.user())));
-  if (!row.has_extras()) return;
+  if (!row.has_extras() || !row.is_put()) return;
   out.setFlags(row.extras().flags);
   out.setSession(row.extras().holder.value());
 }

@@ -1,9 +1,12 @@
 #pragma once
 
+#include "base/end_reason.h"
 #include "base/ids.h"
+#include "base/text.h"
 #include "config/config_table.h"
 #include "registry/registry_table.h"
 #include "schema/api.capnp.h"
+#include "schema/fields.h"
 
 /// Structs of the wire to what the machine holds, and back, for what several methods share. Nothing is
 /// checked here: state/validate.h does that.
@@ -19,5 +22,12 @@ void write_entry(const config::KeyValue& row, bool keys_only, schema::Config::Ke
 config::Change read_change(schema::Config::Change::Reader change);
 /// With the value that it replaced, if the change contains that.
 void write_change(const config::Change& change, schema::Config::Change::Builder out);
+
+/// Shortens the text instead of rejecting it, because a reason must never keep a lock held.
+EndReason read_given_reason(const auto& params) {
+  auto reason = read_end_reason<EndReason>(params);
+  if (!reason.text.empty()) reason.text = utf8_prefix(reason.text, EndReason::kMaxTextBytes);
+  return reason;
+}
 
 }  // namespace holdfast::rpc

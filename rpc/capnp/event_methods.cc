@@ -35,7 +35,7 @@ struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> 
   }
 
   static bool has_key(timeline::Type type) {
-    return type == timeline::Type::kKeyLockLost || type >= timeline::Type::kKeyPut;
+    return type == timeline::Type::kKeyLockLost || timeline::is_key_change(type);
   }
   static void fill(const EventList& list, Events::EventList::Builder ok) {
     auto events = ok.initEvents(static_cast<unsigned>(list.events.size()));
@@ -50,6 +50,7 @@ struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> 
       has_key(event.type) ? out.setKey(as_data(event.subject)) : out.setName(as_text(event.subject));
       out.setId(as_text(event.id));
       out.setDetail(as_text(event.detail));
+      out.setReason(as_text(event.reason));
     }
     auto complete = ok.initComplete(static_cast<unsigned>(list.complete_since.size()));
     for (unsigned i = 0; i < complete.size(); ++i) {
@@ -70,7 +71,8 @@ struct ListEventsMethod : Translation<&Events::Client::listRequest, ListEvents> 
                              string_of(in.getUser()),
                              time_of(in.getTimeMs()),
                              {},
-                             Revision(in.getRevision())});
+                             Revision(in.getRevision()),
+                             string_of(in.getReason())});
     }
     for (const auto in : ok.getComplete())
       list.complete_since.emplace_back(enum_of<EventKind>(in.getKind()), time_of(in.getSinceMs()));

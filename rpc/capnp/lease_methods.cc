@@ -27,8 +27,11 @@ struct GrantMethod : Translation<&Leases::Client::grantRequest, state::GrantLeas
 };
 
 struct RevokeMethod : Translation<&Leases::Client::revokeRequest, state::RevokeLease> {
-  static state::RevokeLease read(Params::Reader params) { return {LeaseId(params.getLease())}; }
+  static state::RevokeLease read(Params::Reader params) {
+    return {LeaseId(params.getLease()), read_given_reason(params)};
+  }
   static void write(const state::RevokeLease& revoke, Params::Builder params) {
+    write_end_reason(revoke.reason, params);
     params.setLease(revoke.lease.value());
   }
 };

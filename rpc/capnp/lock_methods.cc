@@ -58,8 +58,15 @@ struct CancelMethod : Translation<&Locks::Client::cancelRequest, state::CancelAc
 };
 
 struct ReleaseMethod : Translation<&Locks::Client::releaseRequest, state::ReleaseLock> {
-  static Request read(Params::Reader params) { return read_succession<Request>(params); }
-  static void write(const Request& release, Params::Builder params) { write_succession(release, params); }
+  static Request read(Params::Reader params) {
+    auto release = read_succession<Request>(params);
+    if (params.hasReason()) release.reason = read_given_reason(params);
+    return release;
+  }
+  static void write(const Request& release, Params::Builder params) {
+    write_succession(release, params);
+    write_end_reason(release.reason, params);
+  }
 };
 
 struct ProclaimMethod : Translation<&Locks::Client::proclaimRequest, state::Proclaim> {
@@ -192,7 +199,9 @@ void write_past_holder(const lock::PastHolder& holder, Locks::PastHolder::Builde
   out.setWaitedMs(count_of(holder.waited));
   out.setHeldMs(count_of(holder.held));
   out.setEndedMs(count_of(holder.ended));
-  out.setEnding(static_cast<Locks::Ending>(holder.ending));
+  const bool has_lost_contact = holder.reason.kind == EndReason::Kind::kLostContact;
+  out.setEnding(has_lost_contact ? Locks::Ending::LOST : static_cast<Locks::Ending>(holder.ending));
+  write_end_reason(holder.reason, out);
   write_eviction(holder.eviction, out);
   if (!holder.once.empty()) out.setOnce(as_text(holder.once));
 }
@@ -207,7 +216,8 @@ lock::PastHolder read_past_holder(Locks::PastHolder::Reader in) {
           time_of(in.getEndedMs()),
           enum_of<lock::Ending>(in.getEnding()),
           read_eviction(in),
-          string_of(in.getOnce())};
+          string_of(in.getOnce()),
+          read_end_reason<EndReason>(in)};
 }
 
 void write_cycle(const lock::Cycle& cycle, Locks::Cycle::Builder out) {

@@ -76,9 +76,10 @@ struct RegisterMethod : Translation<&Registry::Client::registerRequest, state::R
 struct DeregisterMethod : Translation<&Registry::Client::deregisterRequest, state::DeregisterInstance> {
   static Request read(Params::Reader params) {
     return {string_of(params.getService()), string_of(params.getId()), LeaseId(params.getLease()),
-            params.getSequence()};
+            params.getSequence(), read_given_reason(params)};
   }
   static void write(const Request& request, Params::Builder params) {
+    write_end_reason(request.reason, params);
     params.setService(as_text(request.service));
     params.setId(as_text(request.id));
     params.setLease(request.lease.value());

@@ -43,6 +43,6 @@ Handler serve_console;
 bool is_console_path(std::string_view path);
 
 // health_pages.cc, metrics/metrics_page.cc, prometheus_targets.cc
-Handler serve_health, serve_livez, serve_readyz, serve_version, serve_metrics, serve_targets;
+Handler serve_health, serve_livez, serve_readyz, serve_version, serve_metrics, serve_traffic, serve_targets;
 
 }  // namespace holdfast::rpc::http

@@ -91,6 +91,8 @@ constexpr Route kRoutes[] = {
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_readyz},
   {exactly("/metrics"), kGetOrHead,
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_metrics, ""},
+  {exactly("/metrics/traffic"), kGetOrHead,
+       kAnyOrigin,  kNoLogin,      kClientPort, kTextErrors,   serve_traffic},
   {exactly("/version"), kGetOrHead,
        kAnyOrigin,  kNoLogin,      kBothPorts,  kTextErrors,   serve_version, ""},
   {exactly("/prometheus/sd"), kGet,

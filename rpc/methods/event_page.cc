@@ -5,6 +5,7 @@
 
 #include "rpc/auth/gate.h"
 #include "rpc/wire_size.h"
+#include "state/timeline/policy_events.h"
 
 namespace holdfast::rpc {
 
@@ -47,24 +48,32 @@ WallTime complete_since(const node::Node& node, const EventSelection& selection,
   if (kind == EventKind::kKey)
     return std::clamp(keys_complete_since(node.machine(), after), WallTime(0), now);
   const auto& gaps = node.machine().tables().timeline.rows().gaps.all();
-  WallTime since = gaps.empty() ? now : now - timeline::Timeline::kMaxAge;
+  const bool has_started = gaps.contains(
+      timeline::Timeline::Subject(kind == EventKind::kPolicy ? Group::kPolicy : Group::kCluster, ""));
+  WallTime since = has_started ? now - timeline::Timeline::kMaxAge : now;
   for (const auto& [subject, time] : gaps) {
     const auto& [group, name] = subject;
     const EventKind own = group == Group::kServices  ? EventKind::kService
                           : group == Group::kCluster ? EventKind::kCluster
+                          : group == Group::kPolicy  ? EventKind::kPolicy
                                                      : EventKind::kLock;
     if (own == kind && (name.empty() || selection.has(group, name))) since = std::max(since, time);
   }
   return std::clamp(since, WallTime(0), now);
 }
 
+timeline::Cause key_cause(const config::Change& change) {
+  if (const std::uint64_t cause = change.deletion_cause()) return static_cast<timeline::Cause>(cause);
+  // No cause is recorded below level::kReasons, nor for the put with which a session releases its key.
+  const bool may_have_expired = change.before && change.user().empty() &&
+                                ((change.before.lease() && !change.is_put()) ||
+                                 (change.before.extras().holder && !change.extras().holder));
+  return may_have_expired ? timeline::Cause::kUnknown : timeline::Cause::kRequest;
+}
+
 timeline::Event key_event(const config::Change& change) {
-  // The history does not record whether a request or the end of a lease deleted a key.
-  const bool may_have_expired =
-      change.before && change.user().empty() &&
-      ((change.before.lease() && !change.is_put()) || change.before.extras().holder);
   return {.type = change.is_put() ? timeline::Type::kKeyPut : timeline::Type::kKeyDeleted,
-          .cause = may_have_expired ? timeline::Cause::kUnknown : timeline::Cause::kRequest,
+          .cause = key_cause(change),
           .subject = std::string(change.key()),
           .user = std::string(change.user()),
           .time = change.time(),
@@ -118,14 +127,17 @@ Result<EventCursor> EventCursor::open(const state::Machine& machine, const Page&
 
 EventSelection::EventSelection(const state::Tables& tables, const Gate& gate, const EventFilter& filter,
                                UserId user)
-    : filter_(filter),
+    : tables_(tables),
+      user_(user),
+      filter_(filter),
       services_(gate.readable(user, Right::Kind::kServices)),
       locks_(gate.readable(user, Right::Kind::kLocks)),
       keys_(gate.readable(user, Right::Kind::kKeys)) {
   if (filter.kinds.empty())
-    kinds_ = {!filter.service.empty(), !filter.lock.empty(), !filter.prefix.empty(), false};
+    kinds_ = {!filter.service.empty(), !filter.lock.empty(), !filter.prefix.empty(), false, false};
   for (const EventKind kind : filter.kinds) kinds_.at(static_cast<std::size_t>(kind)) = true;
-  if (kinds_ == std::array<bool, 4>()) kinds_.fill(true);
+  if (kinds_ == decltype(kinds_)())
+    kinds_ = {true, true, true, true, tables.feature_level >= state::level::kReasons};
   if (tables.auth.mode() == auth::Mode::kOn &&
       !state::has_access(tables, user, {Use::How::kRead, Use::What::kCluster}))
     kinds_.at(static_cast<std::size_t>(EventKind::kCluster)) = false;
@@ -151,10 +163,18 @@ bool EventSelection::has(Group group, const std::string& subject) const {
       return has_lock && locks_.contains(subject);
     case Group::kKeyLocks:
       return (has_lock || (has_prefix && subject.starts_with(filter_.prefix))) && keys_.contains(subject);
+    case Group::kPolicy:
+      return has(EventKind::kPolicy);
     case Group::kCluster:
       break;
   }
   return has(EventKind::kCluster);
+}
+
+bool EventSelection::has(const timeline::Event& stored) const {
+  const Group group = timeline::group_of(stored.type);
+  return has(group, stored.subject) &&
+         (group != Group::kPolicy || state::may_see_policy_event(tables_, user_, stored));
 }
 
 bool EventSelection::matches(WallTime time, std::string_view user) const {
@@ -209,14 +229,15 @@ EventList event_page(const node::Node& node, const EventSelection& selection, st
   EventList list;
   list.newest = std::to_string(std::max(cursor.below, cursor.above + 1) - 1) + "." +
                 std::to_string(std::max(cursor.newest, cursor.after).value());
-  for (const EventKind kind : {EventKind::kService, EventKind::kLock, EventKind::kKey, EventKind::kCluster}) {
+  for (const EventKind kind :
+       {EventKind::kService, EventKind::kLock, EventKind::kKey, EventKind::kCluster, EventKind::kPolicy}) {
     if (selection.has(kind))
       list.complete_since.emplace_back(kind, complete_since(node, selection, kind, cursor.after));
   }
   Pager pager = *Pager::open(Page{{}, limit == 0 ? kDefaultEventLimit : limit});
   const auto add = [&](const timeline::Event& event) {
     if (!pager.take(kListedEventBytes + event.subject.size() + event.id.size() + event.detail.size() +
-                    event.user.size()))
+                    event.user.size() + event.reason.size()))
       return false;
     list.events.push_back(event);
     return true;
@@ -235,8 +256,7 @@ EventList event_page(const node::Node& node, const EventSelection& selection, st
     if (!has_change) cursor.before = {};
     if (has_event && (!has_change || event->second.revision >= change->revision())) {
       const timeline::Event& one = event->second;
-      has_room = !selection.has(timeline::group_of(one.type), one.subject) ||
-                 !selection.matches(one.time, one.user) || add(one);
+      has_room = !selection.has(one) || !selection.matches(one.time, one.user) || add(one);
       if (has_room) cursor.below = (event++)->first;
     } else if (has_change) {
       has_room = !selection.readable_keys().contains(change->key()) ||

@@ -36,6 +36,7 @@ class EventSelection {
   bool has(EventKind kind) const { return kinds_.at(static_cast<std::size_t>(kind)); }
   /// Whether the subject's events are selected.
   bool has(timeline::Group group, const std::string& subject) const;
+  bool has(const timeline::Event& stored) const;
   /// Tests the time and the user.
   bool matches(WallTime time, std::string_view user) const;
 
@@ -46,9 +47,11 @@ class EventSelection {
   bool takes_all_keys() const { return filter_.user.empty() && keys_.ranges().size() == 1; }
 
  private:
+  const state::Tables& tables_;
+  const UserId user_;
   const EventFilter& filter_;
   const auth::NameRanges services_, locks_, keys_;
-  std::array<bool, 4> kinds_ = {};
+  std::array<bool, 5> kinds_ = {};
   std::optional<config::KeyRange> key_range_;
 };
 

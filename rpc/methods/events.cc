@@ -86,8 +86,8 @@ Result<void> ListEvents::validate() const {
   if (filter.until != WallTime(0) && filter.until < filter.since)
     return fail(Errc::kInvalidArgument,
                 "the period ends before it starts; use an earlier start or a later end");
-  if (std::ranges::any_of(filter.kinds, [](EventKind kind) { return kind > EventKind::kCluster; }))
-    return fail(Errc::kInvalidArgument, "the kind of events must be service, lock, key or cluster");
+  if (std::ranges::any_of(filter.kinds, [](EventKind kind) { return kind > EventKind::kPolicy; }))
+    return fail(Errc::kInvalidArgument, "the kind of events must be service, lock, key, cluster or policy");
   return state::all_of(state::check_count("the filter", filter.kinds.size(), "kinds", kMaxEventKinds),
                        state::check_size("the service's name", filter.service.size(), limits::kMaxNameBytes),
                        state::check_size("the lock's name", filter.lock.size(), limits::kMaxKeyBytes),

@@ -14,7 +14,7 @@
 namespace holdfast::rpc {
 
 /// Sent: DO NOT CHANGE THE NUMBERS.
-enum class EventKind : std::uint8_t { kService = 0, kLock = 1, kKey = 2, kCluster = 3 };
+enum class EventKind : std::uint8_t { kService = 0, kLock = 1, kKey = 2, kCluster = 3, kPolicy = 4 };
 
 struct EventFilter {
   std::vector<EventKind> kinds = {};

@@ -6,6 +6,8 @@
 #include <tuple>
 #include <vector>
 
+#include "state/timeline/policy_events.h"
+
 namespace holdfast::state {
 
 namespace {
@@ -78,6 +80,7 @@ Reply OperationTraits<auth::Change>::apply(const auth::Change& change, Tables& t
   if (change.action == auth::Change::Action::kEndTokens && tables.feature_level >= level::kRevocations)
     tables.auth.record_revocation(tables.auth.id_of(change.name), "");
   if (tables.auth.mode() == auth::Mode::kOn) end_claims_without_right(tables);
+  record_auth_change(tables, change);
   return Done{tables.left_at()};
 }
 

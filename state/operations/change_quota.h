@@ -6,6 +6,7 @@
 #include "schema/auth.h"
 #include "state/operations/operation.h"
 #include "state/quotas.h"
+#include "state/timeline/policy_events.h"
 
 namespace holdfast::state {
 
@@ -50,6 +51,7 @@ struct OperationTraits<SetQuota> {
   static Reply apply(const SetQuota& set, Tables& tables) {
     if (auto valid = check_quota(set.quota); !valid) return fail(std::move(valid).error());
     if (auto done = set_quota(tables, set.name, set.quota); !done) return fail(std::move(done).error());
+    record_quota_change(tables, set.name, &set.quota);
     return Done{tables.left_at()};
   }
 };
@@ -69,6 +71,7 @@ struct OperationTraits<RemoveQuota> {
 
   static Reply apply(const RemoveQuota& remove, Tables& tables) {
     if (auto done = remove_quota(tables, remove.name); !done) return fail(std::move(done).error());
+    record_quota_change(tables, remove.name, nullptr);
     return Done{tables.left_at()};
   }
 };

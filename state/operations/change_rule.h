@@ -2,6 +2,7 @@
 
 #include "config/rule_table.h"
 #include "state/operations/operation.h"
+#include "state/timeline/policy_events.h"
 
 namespace holdfast::state {
 
@@ -47,6 +48,7 @@ struct OperationTraits<SetRule> {
   static Reply apply(const SetRule& set, Tables& tables) {
     if (auto valid = validate(set); !valid) return fail(std::move(valid).error());
     if (auto done = tables.rules.set(set.scope, set.rule); !done) return fail(std::move(done).error());
+    record_rule_change(tables, set.scope, &set.rule);
     return Done{tables.left_at()};
   }
 };
@@ -72,6 +74,7 @@ struct OperationTraits<RemoveRule> {
 
   static Reply apply(const RemoveRule& remove, Tables& tables) {
     if (auto done = tables.rules.remove(remove.scope); !done) return fail(std::move(done).error());
+    record_rule_change(tables, remove.scope, nullptr);
     return Done{tables.left_at()};
   }
 };

@@ -11,6 +11,7 @@ struct DeregisterInstance {
   std::string id;
   LeaseId lease;  ///< none: whoever registered it; its owner then does not register it again by itself
   std::uint64_t sequence = 0;  ///< see lease::Order
+  EndReason reason = {};
 };
 
 template <>
@@ -41,8 +42,16 @@ struct OperationTraits<DeregisterInstance> {
   static Reply apply(const DeregisterInstance& wish, Tables& tables) {
     if (tables.leases.advance(wish.lease, wish.sequence) == lease::Order::kOutdated)
       return outdated_request(wish.lease, wish.sequence);
+    tables.set_reason(wish.reason);
     auto done = tables.registry.remove(wish.service, wish.id, wish.lease, tables.registry_moment(),
                                        tables.registry_changes);
+    // A failed instance has deregistered itself, so only its loss remains for an operator to remove.
+    if (!done && !wish.lease && tables.feature_level >= level::kReasons &&
+        tables.timeline.is_lost(wish.service, wish.id)) {
+      tables.record(
+          {timeline::Type::kInstanceDeregistered, timeline::Cause::kOperator, wish.service, wish.id});
+      return Done{tables.left_at()};
+    }
     if (!done) return fail(std::move(done).error());
     if (tables.catalog.service_of(wish.service, wish.id)) {
       const auto [node, id] = catalog::service_key(wish.id);

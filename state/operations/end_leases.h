@@ -34,7 +34,7 @@ struct OperationTraits<EndLeases> {
   }
 
   static Reply apply(const EndLeases& end, Tables& tables) {
-    tables.end_leases(end.leases);
+    tables.end_leases(end.leases, timeline::Cause::kLeaseExpired);
     return Done{tables.left_at()};
   }
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 
 #include "base/blob.h"
@@ -49,9 +50,16 @@ std::uint64_t sequence_of(const T& operation) {
   return 0;
 }
 
-/// The feature level of an operation, including its sequence number.
+/// An operation that can carry its client's reason. state/command.cc encodes and validates that reason.
+template <typename T>
+concept Explained = std::same_as<decltype(T::reason), EndReason>;
+
+/// The feature level of an operation, including its sequence number and its reason.
 template <typename T>
 std::uint16_t level_with_order(const T& operation) {
+  if constexpr (Explained<T>) {
+    if (!operation.reason.empty()) return level::kReasons;
+  }
   const std::uint16_t own = OperationTraits<T>::level_of(operation);
   return sequence_of(operation) != 0 && own < level::kLeaseOrder ? level::kLeaseOrder : own;
 }

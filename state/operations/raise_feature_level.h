@@ -38,6 +38,8 @@ struct OperationTraits<RaiseFeatureLevel> {
       tables.revision = std::max(tables.revision, Revision(1));
     }
     tables.feature_level = std::max(tables.feature_level, raise.level);
+    if (!tables.timeline.rows().members.all().empty())
+      tables.timeline.start(tables.wall_time, tables.feature_level >= level::kReasons);
     return Done{tables.revision};
   }
 };

@@ -11,6 +11,7 @@ struct ReleaseLock {
   std::string lock;
   Token token;
   std::string successor = {};  ///< of a leader: the owner or value of a waiting candidate
+  EndReason reason = {};
 };
 
 template <>
@@ -41,6 +42,7 @@ struct OperationTraits<ReleaseLock> {
   }
 
   static Reply apply(const ReleaseLock& release, Tables& tables) {
+    tables.set_reason(release.reason);
     auto done = tables.locks.release(release.lock, release.token, tables.moment(), tables.lock_changes,
                                      release.successor);
     if (!done) return fail(std::move(done).error());

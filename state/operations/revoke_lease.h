@@ -7,6 +7,7 @@ namespace holdfast::state {
 
 struct RevokeLease {
   LeaseId lease;
+  EndReason reason = {};
 };
 
 template <>
@@ -35,7 +36,8 @@ struct OperationTraits<RevokeLease> {
                   "the lease cannot be revoked because an operator has unlocked one of its locks; wait for "
                   "the lease to expire, or release the lock immediately with holdfast unlock --now");
     }
-    tables.end_leases({revoke.lease});
+    tables.set_reason(revoke.reason);
+    tables.end_leases({revoke.lease}, timeline::Cause::kLeaseRevoked);
     return Done{tables.left_at()};
   }
 };

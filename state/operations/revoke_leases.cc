@@ -42,7 +42,7 @@ Reply OperationTraits<RevokeLeases>::apply(const RevokeLeases& revoke, Tables& t
       stop_lease(tables, lease);
     }
   }
-  tables.end_leases({empty.begin(), empty.end()});
+  tables.end_leases({empty.begin(), empty.end()}, timeline::Cause::kLeaseRevoked);
   return Deleted{tables.left_at(), empty.size()};
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
@@ -34,6 +35,15 @@ enum class Type : std::uint8_t {
   // These two come from the key history, and are never stored in the timeline.
   kKeyPut = 19,
   kKeyDeleted = 20,
+  // From level::kReasons on.
+  kLockReleased = 21,
+  kMemberUnreachable = 22,
+  kMemberReturned = 23,
+  kUserChanged = 24,
+  kRoleChanged = 25,
+  kAuthChanged = 26,
+  kQuotaChanged = 27,
+  kRuleChanged = 28,
 };
 
 /// Stored and sent: DO NOT CHANGE THE NUMBERS.
@@ -47,28 +57,39 @@ enum class Cause : std::uint8_t {
   kCheck = 6,
   kDeadline = 7,
   kCluster = 8,
+  kFailed = 9,
+  kLostContact = 10,
 };
 
 /// Each group has its own share of the size limit, and its own permission. Stored: DO NOT CHANGE THE NUMBERS.
-enum class Group : std::uint8_t { kServices = 0, kLocks = 1, kKeyLocks = 2, kCluster = 3 };
+enum class Group : std::uint8_t { kServices = 0, kLocks = 1, kKeyLocks = 2, kCluster = 3, kPolicy = 4 };
+
+constexpr bool is_key_change(Type type) { return type == Type::kKeyPut || type == Type::kKeyDeleted; }
 
 /// Requires: the type is stored in the timeline.
 constexpr Group group_of(Type type) {
   if (type <= Type::kInstanceExpired) return Group::kServices;
-  if (type <= Type::kLeaderResigned) return Group::kLocks;
+  if (type <= Type::kLeaderResigned || type == Type::kLockReleased) return Group::kLocks;
+  if (type >= Type::kUserChanged) return Group::kPolicy;
   return type == Type::kKeyLockLost ? Group::kKeyLocks : Group::kCluster;
 }
 
 struct Event {
   Type type = Type::kInstanceRegistered;
   Cause cause = Cause::kUnknown;
-  std::string subject = {};  ///< the service, lock, key or member
+  std::string subject = {};  ///< the service, lock, key, member, user, role, quota or rule's scope
   std::string id = {};       ///< the instance, the lock's owner, or the session's name
   std::string detail = {};
   std::string user = {};
   WallTime time{0};
   ClusterTime recorded{0};  ///< determines the event's age, so that a wrong clock erases nothing
   Revision revision = {};
+
+  // From level::kReasons on.
+  std::string reason = {};
+  std::optional<std::uint64_t> healthy = {};  ///< the healthy instances of the service after the event
+  std::uint64_t awaited =
+      0;  ///< the value of `healthy` that ends this loss; zero: it has ended, or is no loss
 
   friend bool operator==(const Event&, const Event&) = default;
 };
@@ -77,6 +98,7 @@ struct Event {
 struct Member {
   std::string name;
   bool is_voter = false;
+  WallTime silent_since{0};  ///< zero: the member responds to the leader
 
   friend bool operator==(const Member&, const Member&) = default;
 };

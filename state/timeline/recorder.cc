@@ -17,6 +17,16 @@ Cause lease_cause(Cause cause) {
   return cause == Cause::kLeaseExpired || cause == Cause::kLeaseRevoked ? cause : Cause::kSessionInvalidated;
 }
 
+/// Records the end of an instance or a hold. The client's reason, if there is one, replaces the cause.
+void record_ending(Tables& tables, timeline::Event event, milliseconds ttl = {}) {
+  if (const EndReason* const reason = tables.reason) {
+    if (reason->kind == EndReason::Kind::kFailed) event.cause = Cause::kFailed;
+    if (reason->kind == EndReason::Kind::kLostContact) event.cause = Cause::kLostContact;
+    event.reason = reason->text;
+  }
+  tables.record(std::move(event), ttl);
+}
+
 std::string maintenance_reason(const Tables& tables, const registry::InstanceKey& key) {
   const auto& flags = tables.registry.marks().flags();
   if (const auto flag = flags.find(key); flag != flags.end()) return flag->second.reason;
@@ -40,8 +50,13 @@ void record_instance(Tables& tables, const registry::Former& former, Cause cause
   };
   const registry::Instance* const now = tables.registry.find(former.key.first, former.key.second);
   if (now == nullptr) {
-    return add(cause == Cause::kLeaseExpired ? Type::kInstanceExpired : Type::kInstanceDeregistered,
-               former.existed ? address_detail(former.address, former.port) : "");
+    const bool has_expired = cause == Cause::kLeaseExpired;
+    const auto ttl = tables.ended_ttls.find(former.lease);
+    return record_ending(
+        tables,
+        {has_expired ? Type::kInstanceExpired : Type::kInstanceDeregistered, cause, former.key.first,
+         former.key.second, former.existed ? address_detail(former.address, former.port) : ""},
+        has_expired && ttl != tables.ended_ttls.end() ? ttl->second : milliseconds(0));
   }
   const std::string endpoint = address_detail(now->address, now->port);
   const bool is_new = !former.existed || former.address != now->address || former.port != now->port ||
@@ -70,15 +85,15 @@ void record_lock(Tables& tables, const lock::Change& change, Cause cause) {
     add(Type::kLockUnlocked, Cause::kOperator,
         change.text.empty() ? change.by : change.by + ": " + change.text);
   } else if (change.is_lost) {
-    add(Type::kLockLost, lease_cause(cause));
+    record_ending(tables, {Type::kLockLost, lease_cause(cause), change.lock, change.owner});
   } else if (change.is_election && change.type == lock::ChangeType::kGranted) {
     add(Type::kLeaderElected, cause);
   } else if (change.is_election && change.type == lock::ChangeType::kReleased && cause == Cause::kRequest) {
-    add(Type::kLeaderResigned, cause);
+    record_ending(tables, {Type::kLeaderResigned, cause, change.lock, change.owner});
+  } else if (change.has_failed) {
+    record_ending(tables, {Type::kLockReleased, cause, change.lock, change.owner});
   }
 }
-
-}  // namespace
 
 Cause cause_of(const Operation& operation) {
   return std::visit(
@@ -103,7 +118,10 @@ Cause cause_of(const Operation& operation) {
       operation);
 }
 
-void record_changes(Tables& tables, Cause cause) {
+}  // namespace
+
+void record_changes(Tables& tables, const Operation& operation) {
+  const Cause cause = cause_of(operation);
   std::set<registry::InstanceKey> seen;
   for (const registry::Former& former : tables.registry.take_former()) {
     if (seen.insert(former.key).second) record_instance(tables, former, cause);
@@ -111,8 +129,9 @@ void record_changes(Tables& tables, Cause cause) {
   for (const lock::Change& change : tables.lock_changes) record_lock(tables, change, cause);
   for (timeline::Event& lost : std::exchange(tables.lost_key_locks, {})) {
     lost.cause = lease_cause(cause);
-    tables.record(std::move(lost));
+    record_ending(tables, std::move(lost));
   }
+  tables.ended_ttls.clear();
 }
 
 }  // namespace holdfast::state

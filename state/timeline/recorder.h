@@ -5,9 +5,7 @@
 
 namespace holdfast::state {
 
-timeline::Cause cause_of(const Operation& operation);
-
 /// Adds the events that follow from the running command's changes of instances and locks.
-void record_changes(Tables& tables, timeline::Cause cause);
+void record_changes(Tables& tables, const Operation& operation);
 
 }  // namespace holdfast::state

@@ -7,22 +7,16 @@ namespace holdfast::timeline {
 namespace {
 
 // By Group, in sixteenths of the size limit.
-constexpr std::array<std::uint64_t, 4> kShares = {12, 2, 1, 1};
+constexpr std::array<std::uint64_t, 5> kShares = {11, 2, 1, 1, 1};
+constexpr std::array<std::uint64_t, 5> kSharesWithoutPolicy = {12, 2, 1, 1, 0};
 // Adding an event drops at most this many others for each reason, so that no command takes long.
 constexpr int kMaxDrops = 16;
 // An event's row and its entries in the indexes.
 constexpr std::size_t kEventBytes = 512;
 
 std::size_t bytes_of(const Event& event) {
-  return kEventBytes + 2 * (event.subject.size() + event.id.size()) + event.detail.size() + event.user.size();
-}
-
-bool is_loss(const Event& event) {
-  return event.type == Type::kInstanceExpired || event.type == Type::kInstanceUnlisted;
-}
-
-bool is_maintenance(const Event& event) {
-  return event.type == Type::kMaintenanceStarted || event.type == Type::kMaintenanceEnded;
+  return kEventBytes + 2 * (event.subject.size() + event.id.size()) + event.detail.size() +
+         event.user.size() + event.reason.size();
 }
 
 /// Cuts the text between two characters.
@@ -33,31 +27,34 @@ void shorten(std::string& text) {
   text = text.substr(0, size);
 }
 
-auto rank_of(const auto& subject) {
-  const std::set<std::uint64_t>& numbers = subject.second.numbers;
-  return std::tuple(numbers.size(), ~*numbers.begin(), std::string_view(subject.first));
-}
-
 }  // namespace
 
-void Timeline::start(WallTime now) {
+void Timeline::start(WallTime now, bool has_reasons) {
+  if (has_reasons && rows_.gaps.find(Subject(Group::kPolicy, "")) == nullptr)
+    rows_.gaps.put({Group::kPolicy, ""}, now);
   if (!rows_.members.all().empty()) return;
   for (const Group group : {Group::kServices, Group::kLocks, Group::kKeyLocks, Group::kCluster}) {
     if (rows_.gaps.find(Subject(group, "")) == nullptr) rows_.gaps.put({group, ""}, now);
   }
 }
 
-void Timeline::add(Event event) {
+void Timeline::add(Event event, bool has_reasons, milliseconds ttl) {
   shorten(event.detail);
   shorten(event.user);
+  event.awaited = awaited_after(event, ttl);
+  GroupIndex& group = index_of(event);
+  if (has_reasons && !group.order.has_folders()) {
+    group.order = DropOrder(true);
+    for (const auto& [name, subject] : group.subjects) group.order.update(name, subject.numbers);
+  }
   // A restore raises the revision far above the lost cluster's. The numbers follow the revision, so that new
   // events come after every position that a reader has from the lost cluster.
   const std::uint64_t number = std::max(last_number() + 1, event.revision.value());
   rows_.events.put(number, std::move(event));
   const Event& added = *rows_.events.find(number);
   index(number, added);
+  if (added.healthy) end_recovered_losses(group.subjects.at(added.subject), *added.healthy);
 
-  GroupIndex& group = index_of(added);
   if (const auto& same_id = group.subjects.at(added.subject).by_id.at(added.id);
       same_id.size() > kMaxEventsPerId)
     drop(same_id.front());
@@ -66,9 +63,10 @@ void Timeline::add(Event event) {
     if (added.recorded - old.recorded <= kMaxAge) break;
     drop(oldest);
   }
-  const std::uint64_t most = max_bytes_ / 16 * kShares.at(static_cast<std::size_t>(group_of(added.type)));
+  const auto& shares = has_reasons ? kShares : kSharesWithoutPolicy;
+  const std::uint64_t most = max_bytes_ / 16 * shares.at(static_cast<std::size_t>(group_of(added.type)));
   for (int drops = 0; drops < kMaxDrops && group.bytes > most; ++drops) {
-    const std::uint64_t oldest = ~std::get<1>(*group.by_size.rbegin());
+    const std::uint64_t oldest = group.order.next();
     if (oldest == number) break;
     drop(oldest);
   }
@@ -76,43 +74,31 @@ void Timeline::add(Event event) {
 
 void Timeline::index(std::uint64_t number, const Event& event) {
   GroupIndex& group = index_of(event);
-  const auto [subject, is_new] = group.subjects.try_emplace(event.subject);
-  if (!is_new) group.by_size.erase(rank_of(*subject));
+  const auto subject = group.subjects.try_emplace(event.subject).first;
   subject->second.numbers.insert(subject->second.numbers.end(), number);
-  group.by_size.insert(rank_of(*subject));
+  group.order.update(event.subject, subject->second.numbers);
   group.bytes += bytes_of(event);
 
-  std::vector<std::uint64_t>& same_id = subject->second.by_id[event.id];
-  // Maintenance does not bring a lost instance back.
-  if (!is_maintenance(event)) {
-    const auto previous = std::find_if(same_id.rbegin(), same_id.rend(), [this](std::uint64_t earlier) {
-      return !is_maintenance(*rows_.events.find(earlier));
-    });
-    if (previous != same_id.rend()) lost_.erase({event.subject, *previous});
-  }
-  if (is_loss(event)) lost_.emplace(event.subject, number);
-  same_id.push_back(number);
+  if (group_of(event.type) == Group::kServices) index_loss(subject->second, number, event);
+  subject->second.by_id[event.id].push_back(number);
 }
 
 void Timeline::drop(std::uint64_t number) {
   const Event event = *rows_.events.find(number);
-  rows_.events.erase(number);
-  lost_.erase({event.subject, number});
   GroupIndex& group = index_of(event);
   group.bytes -= bytes_of(event);
   const auto subject = group.subjects.find(event.subject);
-  group.by_size.erase(rank_of(*subject));
+  forget_loss(subject->second, number);
+  rows_.events.erase(number);
   subject->second.numbers.erase(number);
+  group.order.update(event.subject, subject->second.numbers);
   const auto same_id = subject->second.by_id.find(event.id);
   same_id->second.erase(same_id->second.begin());
   if (same_id->second.empty()) subject->second.by_id.erase(same_id);
 
   const Subject own(group_of(event.type), event.subject);
   widen_gap(own, event.time);
-  if (!subject->second.numbers.empty()) {
-    group.by_size.insert(rank_of(*subject));
-    return;
-  }
+  if (!subject->second.numbers.empty()) return;
   // A subject without events has no row, so that the gaps are bounded too.
   group.subjects.erase(subject);
   if (own.second.empty()) return;

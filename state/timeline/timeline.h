@@ -4,13 +4,14 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "base/tracked_table.h"
+#include "state/timeline/drop_order.h"
 #include "state/timeline/event.h"
 
 namespace holdfast::timeline {
@@ -33,9 +34,10 @@ class Timeline {
     TrackedTable<MemberId, Member> members;
   };
 
-  void add(Event event);
+  /// `has_reasons`: the rules of level::kReasons apply. `ttl`: of the lease whose expiry caused the event.
+  void add(Event event, bool has_reasons, milliseconds ttl = {});
   /// Nothing is known of the time before the first call.
-  void start(WallTime now);
+  void start(WallTime now, bool has_reasons);
   /// A lower limit takes effect as events are added.
   void set_max_bytes(std::uint64_t bytes) { max_bytes_ = bytes; }
   std::uint64_t max_bytes() const { return max_bytes_; }
@@ -43,8 +45,10 @@ class Timeline {
   std::uint64_t last_number() const {
     return rows_.events.all().empty() ? 0 : rows_.events.all().rbegin()->first;
   }
-  /// The instances whose newest event is an expiry or an unlisting: the service, and the event's number.
+  /// The instances whose newest event is an expiry, a failure or an unlisting, unless their service has
+  /// recovered since: the service, and the event's number.
   const std::set<std::pair<std::string, std::uint64_t>>& lost() const { return lost_; }
+  bool is_lost(const std::string& service, const std::string& id) const;
 
   const Rows& rows() const { return rows_; }
   /// For the members and the checkpoint. After loading rows, call rebuild().
@@ -57,13 +61,12 @@ class Timeline {
  private:
   struct SubjectIndex {
     std::set<std::uint64_t> numbers;
-    std::map<std::string, std::vector<std::uint64_t>> by_id;  // oldest first
+    std::map<std::string, std::vector<std::uint64_t>> by_id;   // oldest first
+    std::set<std::pair<std::uint64_t, std::uint64_t>> losses;  // Event::awaited, and the event's number
   };
   struct GroupIndex {
     std::map<std::string, SubjectIndex> subjects;
-    /// The number of events, and the inverted number of the oldest event. The last subject loses an event
-    /// next.
-    std::set<std::tuple<std::size_t, std::uint64_t, std::string_view>> by_size;
+    DropOrder order;
     std::uint64_t bytes = 0;
   };
 
@@ -75,9 +78,21 @@ class Timeline {
   void drop(std::uint64_t number);
   void widen_gap(const Subject& subject, WallTime time);
 
+  // The losses of instances: timeline_losses.cc.
+  const SubjectIndex* find_service(const std::string& service) const;
+  /// The instance's newest event, or zero. Maintenance does not count, because it ends no loss.
+  std::uint64_t newest_state(const SubjectIndex& service, const std::string& id) const;
+  std::optional<std::uint64_t> healthy_before(const SubjectIndex& service, ClusterTime time) const;
+  /// The value for Event::awaited of an event that is about to be added.
+  std::uint64_t awaited_after(const Event& event, milliseconds ttl) const;
+  /// Requires: `by_id` does not contain the event yet.
+  void index_loss(SubjectIndex& service, std::uint64_t number, const Event& event);
+  void forget_loss(SubjectIndex& service, std::uint64_t number);
+  void end_recovered_losses(SubjectIndex& service, std::uint64_t healthy);
+
   Rows rows_;
   std::uint64_t max_bytes_ = kMaxBytes;
-  std::array<GroupIndex, 4> groups_;
+  std::array<GroupIndex, 5> groups_;
   std::set<std::pair<std::string, std::uint64_t>> lost_;
 };
 

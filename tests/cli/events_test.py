@@ -308,9 +308,10 @@ class Users(unittest.TestCase):
 
             self.assertEqual(fields(events(cluster, "--by", "ana"), "type", "user"),
                              [("key_put", "ana"), ("instance_registered", "ana"), ("key_deleted", "ana")])
-            self.assertEqual(fields(cluster.ok_as(ana, "events")["events"], "type", "user"), [
+            self.assertEqual(fields(cluster.ok_as(ana, "events")["events"][-5:], "type", "user"), [
                 ("key_put", "ana"), ("instance_registered", "ana"), ("maintenance_started", "root"), ("key_put", "root"),
                 ("key_deleted", "ana")])
+            self.assertLessEqual({event["name"] for event in cluster.ok_as(ana, "events")["events"][:-5]}, {"ana", ""})
             self.assertLessEqual({("key_put", "", "bank/a"), ("instance_registered", "bank", ""), ("leader_elected", "bank", ""),
                                   ("member_added", "n2", "")}, set(fields(events(cluster), "type", "name", "key")))
             self.assertIn("login", cluster.refusal(None, "events"))

@@ -234,12 +234,12 @@ class Events(SingleNode):
         revision = self.ok("put", "shape/event", "x")["revision"]
         found = self.ok("events")
         self.assert_keys(found, "events", "more", "complete_since")
-        self.assert_keys(found["complete_since"], "service", "lock", "key", "cluster")
+        self.assert_keys(found["complete_since"], "service", "lock", "key", "cluster", "policy")
         self.assertIs(found["more"], False)
         event = self.ok("events", "--prefix", "shape/")["events"][0]
-        self.assert_keys(event, "time", "type", "cause", "user", "name", "key", "id", "detail", "revision")
+        self.assert_keys(event, "time", "type", "cause", "user", "name", "key", "id", "detail", "reason", "revision")
         self.assertEqual(event, {"time": event["time"], "type": "key_put", "cause": "request", "user": "", "name": "",
-                                 "key": "shape/event", "id": "", "detail": "", "revision": revision})
+                                 "key": "shape/event", "id": "", "detail": "", "reason": "", "revision": revision})
         self.assertLess(abs(event["time"] - time.time()), 600)
         self.assertEqual(self.spawn("events", "--prefix", "shape/", "--watch").json(), event)
 

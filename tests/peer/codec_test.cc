@@ -48,7 +48,7 @@ std::vector<raft::Message> one_of_each() {
       message_of(raft::AppendReply{true, Index(8), Index(7), Term(6), 5}),
       message_of(raft::AppendReply{false, Index(~0ull), {}, {}, ~0ull}),
       message_of(raft::AppendReply{true, Index(8), {}, {}, 5, raft::DiskSpace::kNone}),
-      message_of(raft::TimeoutNow{}),
+      message_of(raft::TimeoutNow{raft::Handover::kShutdown}),
       message_of(raft::ReadIndexRequest{1ull << 63}),
       message_of(raft::ReadIndexReply{1ull << 63, Index(12)}),
       message_of(raft::StateDigest{Index(12), ~0ull, true}),

@@ -242,7 +242,15 @@ void Locker::release(Token token) {
   state::ReleaseLock release{wish_.lock, token};
   if (kind_ == Kind::kCandidates && random_.chance(90))
     release.successor = locker_name(random_.below(kMostWithModes));
-  say(std::move(release), std::chrono::seconds(3), [this](const state::Reply& reply) {
+  // The checkers ignore reasons, because a reason must not change who gets the lock, or when.
+  release.reason.kind = static_cast<EndReason::Kind>(token.value() % 3);
+  send_release(std::move(release));
+}
+
+void Locker::send_release(state::ReleaseLock release) {
+  say(release, std::chrono::seconds(3), [this, release](const state::Reply& reply) {
+    if (!reply && reply.error().code == Errc::kNotEnabled && !release.reason.empty())
+      return send_release({release.lock, release.token, release.successor});
     bool gone = reply || reply.error().code == Errc::kNotHolder;
     if (session_ && !gone) return cancel();
     session_ ? over(gone) : revoke(false);

@@ -51,6 +51,7 @@ class Locker final : public Actor {
   void let_go();
   void downgrade(Token token);
   void release(Token token);
+  void send_release(state::ReleaseLock release);
   void cancel();
   void revoke(bool acknowledged);
   void over(bool acknowledged);

@@ -139,6 +139,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"handover_while_the_leader_works", "to ask a leader to resign elects the next at once", 200},
       {"waiter_makes_a_run_again", "who queued before a run was made makes it too", 400},
       {"lost_lock_has_no_delay", "the next one follows a lost holder at once", 200},
+      {"reason_starts_the_lock_delay", "a release with the reason lost contact starts the lock delay", 400},
       {"revoke_cuts_an_unlock_short", "an unlocked holder's revoke frees the lock while it may be at work",
        400},
       {"unrelated_waiter_overtakes", "a waiter passes a multi-lock claim that its outer hold does not block",

@@ -152,10 +152,13 @@ class RandomCommands {
           name, random_.chance(50) ? token : Token(), random_.chance(50), {"", any_text("why-")}};
     if (random_.chance(15))
       return lock::Downgrade{name, is_right ? lock->holders.begin()->second.lease : any_lease(), token};
-    if (name != "election") return ReleaseLock{name, token};
+    if (name != "election") return ReleaseLock{name, token, "", reason_for(token.value())};
     if (random_.chance(25)) return Proclaim{name, token, any_text("value-")};
     if (random_.chance(30)) return AskToResign{name, token, any_text("owner-")};
     return ReleaseLock{name, token, random_.chance(50) ? any_text("owner-") : ""};
+  }
+  static EndReason reason_for(std::uint64_t number) {
+    return number % 8 > 2 ? EndReason() : EndReason{static_cast<EndReason::Kind>(number % 8), "why"};
   }
   Compare any_compare(const Machine& machine) {
     Compare compare{any_range(), static_cast<Compare::Target>(random_.below(6)),
@@ -262,7 +265,8 @@ class RandomCommands {
       case 10:
         if (random_.chance(50))
           return SetMaintenance{any_text("service-"), any_text("instance-"), random_.chance(50)};
-        return DeregisterInstance{any_text("service-"), any_text("instance-"), lease_or_none()};
+        return DeregisterInstance{any_text("service-"), any_text("instance-"), lease_or_none(), 0,
+                                  reason_for(machine.revision().value())};
       case 11:
         return any_end_of_a_hold(machine);
       case 12:

@@ -169,5 +169,155 @@ TEST_CASE("the timeline records the changes of the membership after its first re
   cluster.check_checkpoint();
 }
 
+struct ExplainingCluster : RecordingCluster {
+  ExplainingCluster() { apply(RaiseFeatureLevel{level::kReasons}); }
+
+  /// Registers an instance of "web", and waits for a minute.
+  LeaseId start(const std::string& id) {
+    const LeaseId lease = new_lease();
+    apply(native("web", id, lease));
+    now += std::chrono::minutes(1);
+    return lease;
+  }
+  void crash(const std::string& id, LeaseId lease) {
+    REQUIRE(
+        apply(DeregisterInstance{"web", id, lease, 9, {EndReason::Kind::kFailed, "exit status 3"}}).reply);
+  }
+  Token hold(const std::string& name, LeaseId lease, lock::Mode mode = lock::Mode::kExclusive) {
+    REQUIRE(apply(lock::Acquire{name, lease, mode, "me", true, {}}).reply);
+    return machine.locks().last_token();
+  }
+  std::size_t losses() const { return recorded().lost().size(); }
+};
+
+TEST_CASE_METHOD(ExplainingCluster, "a reason changes the events of a release, but not the lock") {
+  using enum timeline::Type;
+  using Kind = EndReason::Kind;
+  const LeaseId lease = new_lease();
+  CHECK(events_of(ReleaseLock{"job", hold("job", lease), "", {Kind::kFinished, "stopped"}}).empty());
+  CHECK(events_of(ReleaseLock{"job", hold("job", lease), "", {Kind::kFailed, "exit status 3"}}) ==
+        Types{kLockReleased});
+  CHECK(last().cause == timeline::Cause::kFailed);
+  CHECK(last().reason == "exit status 3");
+
+  lock::Acquire delayed{"job", lease, lock::Mode::kExclusive, "me", true, {}};
+  delayed.terms.delay = std::chrono::minutes(1);
+  apply(delayed);
+  const ReleaseLock release{"job", machine.locks().last_token(), "", {Kind::kLostContact}};
+  CHECK(events_of(release) == Types{kLockLost});
+  CHECK(last().cause == timeline::Cause::kLostContact);
+  CHECK(machine.locks().find("job") == nullptr);
+  CHECK(apply(release).reply.error().reason == Reason::kAlreadyReleased);
+
+  const Token leader = hold("vote", lease, lock::Mode::kCandidate);
+  hold("vote", new_lease(), lock::Mode::kCandidate);
+  CHECK(events_of(ReleaseLock{"vote", leader, "", {Kind::kFailed, "crash"}}) ==
+        Types{kLeaderResigned, kLeaderElected});
+  CHECK(last().cause == timeline::Cause::kRequest);
+  CHECK(last().reason.empty());
+
+  apply(delayed);
+  CHECK(events_of(RevokeLease{lease, {Kind::kLostContact}}) == Types{kLockLost});
+  CHECK(last().cause == timeline::Cause::kLostContact);
+  CHECK(machine.locks().find("job") != nullptr);
+  check_checkpoint();
+}
+
+TEST_CASE("a reason needs its feature level, a known kind and a bounded text") {
+  RecordingCluster cluster;
+  const RevokeLease revoke{cluster.new_lease(), {EndReason::Kind::kFailed}};
+  CHECK(cluster.apply(revoke).reply.error().code == Errc::kNotEnabled);
+  CHECK(validate(revoke));
+  CHECK_FALSE(validate(RevokeLease{revoke.lease, {static_cast<EndReason::Kind>(3)}}));
+  CHECK_FALSE(validate(RevokeLease{revoke.lease, {EndReason::Kind::kFailed, std::string(201, 'x')}}));
+}
+
+TEST_CASE_METHOD(ExplainingCluster, "a loss ends when the service has its healthy instances back") {
+  const LeaseId a = start("a");
+  const LeaseId b = start("b");
+  const LeaseId c = start("c");
+  SECTION("one replacement ends one loss, for good") {
+    crash("a", a);
+    crash("b", b);
+    CHECK(losses() == 2);
+    const LeaseId d = start("d");
+    CHECK(losses() == 1);
+    check_checkpoint();
+    start("e");
+    CHECK(losses() == 0);
+    apply(DeregisterInstance{"web", "d", d});
+    CHECK(losses() == 0);
+  }
+  SECTION("a restart of another instance is no replacement") {
+    apply(EndLeases{{a}});
+    apply(DeregisterInstance{"web", "b", b});
+    start("d");
+    CHECK(losses() == 1);
+  }
+  SECTION("the replacement can be healthy before the lease expires") {
+    apply(native("web", "d", new_lease()));
+    now += std::chrono::seconds(5);
+    apply(EndLeases{{a}});
+    CHECK(losses() == 0);
+    now += std::chrono::minutes(1);
+    apply(EndLeases{{b, c}});
+    CHECK(losses() == 2);
+  }
+  SECTION("the replacement must be healthy, and can fail too") {
+    crash("a", a);
+    RegisterInstance starting = native("web", "a", new_lease());
+    starting.instance.health = registry::Health::kCritical;
+    apply(starting);
+    crash("a", starting.instance.lease);
+    starting.instance.id = "d";
+    apply(starting);
+    CHECK(losses() == 1);
+    apply(MarkInstance{"web", "d", registry::Health::kPassing});
+    CHECK(losses() == 0);
+  }
+  SECTION("an operator can remove the loss of a failed instance") {
+    crash("a", a);
+    CHECK(apply(DeregisterInstance{"web", "a", {}}).reply);
+    CHECK(losses() == 0);
+    CHECK_FALSE(apply(DeregisterInstance{"web", "a", {}}).reply);
+  }
+  check_checkpoint();
+}
+
+TEST_CASE_METHOD(ExplainingCluster, "a flood of lock names displaces only the events of its folder") {
+  apply(RecordCluster{.members = {{MemberId(1), {"n1", true}}}, .max_bytes = 1 << 20});
+  const std::string flood = GENERATE("teams/shop/order/", "shop:", "order-");
+  const auto lose = [this](const std::string& name) {
+    const LeaseId lease = new_lease();
+    hold(name, lease);
+    apply(EndLeases{{lease}});
+  };
+  for (int i = 0; i < 10; ++i) {
+    lose("teams/billing/nightly");
+    lose("deploy");
+  }
+  for (int i = 0; i < 1000; ++i) lose(flood + std::to_string(i));
+  CHECK(count_of("teams/billing/nightly") == 10);
+  CHECK(count_of("deploy") == 10);
+  CHECK(count_of(flood + "700") == 0);
+  CHECK(count_of(flood + "900") == 1);
+  check_checkpoint();
+}
+
+TEST_CASE_METHOD(ExplainingCluster,
+                 "the timeline records once that a member is unreachable, and its return") {
+  using enum timeline::Type;
+  RecordCluster record{"", {{MemberId(1), {"n1", true}}, {MemberId(2), {"n2", true}}}};
+  apply(record);
+  record.members[MemberId(2)].silent_since = WallTime(1);
+  record.disconnected = {MemberId(2)};
+  CHECK(events_of(record) == Types{kMemberUnreachable});
+  CHECK(last().reason.starts_with("closed its connections"));
+  CHECK(events_of(record).empty());
+  check_checkpoint();
+  record.members[MemberId(2)].silent_since = {};
+  CHECK(events_of(record) == Types{kMemberReturned});
+}
+
 }  // namespace
 }  // namespace holdfast::state

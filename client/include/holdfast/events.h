@@ -14,7 +14,7 @@ namespace holdfast::client {
 /// A newer member can return enum values that are not listed here.
 struct TimelineEvent {
   /// A group of events with its own retention.
-  enum class Kind : std::uint8_t { kService, kLock, kKey, kCluster };
+  enum class Kind : std::uint8_t { kService, kLock, kKey, kCluster, kPolicy };
 
   enum class Type : std::uint8_t {
     kInstanceRegistered,
@@ -38,6 +38,14 @@ struct TimelineEvent {
     kClusterRestored,
     kKeyPut,
     kKeyDeleted,
+    kLockReleased,
+    kMemberUnreachable,
+    kMemberReturned,
+    kUserChanged,
+    kRoleChanged,
+    kAuthChanged,
+    kQuotaChanged,
+    kRuleChanged,
   };
 
   enum class Cause : std::uint8_t {
@@ -50,6 +58,8 @@ struct TimelineEvent {
     kCheck,
     kDeadline,
     kCluster,
+    kFailed,
+    kLostContact,
   };
 
   Type type = Type::kInstanceRegistered;
@@ -57,10 +67,11 @@ struct TimelineEvent {
   std::chrono::sys_time<milliseconds> time = {};  ///< by the leader's clock
   std::uint64_t revision = 0;                     ///< the cluster's revision after the event
   std::string user = {};                          ///< empty if no user's request caused the event
-  std::string name = {};    ///< the service, lock, election or member; empty if `key` is set
+  std::string name = {};    ///< such as a service, a lock or a member; empty if `key` is set
   std::string key = {};     ///< set for kKeyPut, kKeyDeleted and kKeyLockLost
   std::string id = {};      ///< the instance's ID, the lock's owner or the session's name
   std::string detail = {};  ///< text for people, which can have several lines
+  std::string reason = {};  ///< the cause in words, such as an exit status
 };
 
 /// Without `kinds`, the events of `service`, `lock` and `prefix` are selected, or all events if none is set.

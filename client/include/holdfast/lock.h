@@ -6,8 +6,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "holdfast/end_reason.h"
 #include "holdfast/result.h"
 #include "holdfast/transaction.h"
 #include "holdfast/types.h"
@@ -85,6 +87,12 @@ class [[nodiscard]] Lock {
   /// As Client::transact(), with the fencing check: the cluster runs the transaction only if this guard's
   /// token still holds the lock. Errors: kNotHolder if the lock is lost or released; then neither branch ran.
   Result<TransactionResult> transact(const Transaction& transaction) const;
+
+  /// Sets the reason for the release, and sends nothing. A guard of the blocking API that an exception
+  /// destroys reports a failure without this call.
+  void set_end_reason(EndReason reason);
+  void mark_failed(std::string text) { set_end_reason({EndReason::Kind::kFailed, std::move(text)}); }
+  bool has_end_reason() const;
 
   /// Releases the lock. If lease() was called, also revokes the lease. Errors: kNotHolder if it was lost
   /// before; kUnknown.

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "holdfast/end_reason.h"
 #include "holdfast/result.h"
 #include "holdfast/types.h"
 
@@ -23,7 +24,7 @@ struct InspectOptions {
 struct PastHolder {
   enum class Ending {
     kReleased,
-    kLost,   ///< with its lease
+    kLost,   ///< with its lease, or because the holder lost contact
     kFreed,  ///< by an operator, at once
   };
   std::uint64_t token = 0;
@@ -36,6 +37,7 @@ struct PastHolder {
   std::string unlocked_by = {};  ///< empty: it was not
   std::string unlocked_why = {};
   std::string once = {};  ///< the name of its run, if it had one
+  EndReason reason = {};
 };
 
 /// One waiter of a cycle.

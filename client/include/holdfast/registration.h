@@ -4,7 +4,9 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <utility>
 
+#include "holdfast/end_reason.h"
 #include "holdfast/result.h"
 #include "holdfast/types.h"
 
@@ -77,6 +79,10 @@ class [[nodiscard]] Registration {
   /// Registers it with other details: weight, maintenance, tags, version. Its id, check and health stay.
   /// Errors: kUnknown during an outage. The update is then sent when the cluster is available again.
   Result<void> update(Instance instance);
+  /// Sets the reason for the deregistration, and sends nothing. A guard of the blocking API that an exception
+  /// destroys reports a failure without this call.
+  void set_end_reason(EndReason reason);
+  void mark_failed(std::string text) { set_end_reason({EndReason::Kind::kFailed, std::move(text)}); }
   /// Deregisters and ends the lease.
   Result<void> deregister();
   /// As that, but waits for at most `limit`, if the client's call timeout is longer.

@@ -1,9 +1,49 @@
+#include <cmath>
+#include <functional>
+#include <nlohmann/json.hpp>
+
 #include "rpc/capnp/api_call.h"
 #include "rpc/http/handlers.h"
 #include "rpc/http/metrics/metrics.h"
 #include "rpc/http/transport/response.h"
 
 namespace holdfast::rpc::http {
+
+namespace {
+
+/// One array per field, which takes a third of the space of one object per point.
+std::string traffic_json(const TrafficHistory& history, Instant now) {
+  const auto column = [&history](const auto& field) {
+    auto values = nlohmann::json::array();
+    for (const TrafficHistory::Point& point : history.points()) {
+      const std::optional<double> value = std::invoke(field, point);
+      values.push_back(value ? nlohmann::json(std::round(*value * 100) / 100) : nlohmann::json());
+    }
+    return values;
+  };
+  using Point = TrafficHistory::Point;
+  const auto age = [now](const Point& point) {
+    return std::chrono::duration<double>(now - point.at).count();
+  };
+  return nlohmann::json{{"ageSeconds", column(age)},
+                        {"requests", column(&Point::requests)},
+                        {"errors", column(&Point::errors)},
+                        {"commits", column(&Point::commits)},
+                        {"medianMs", column(&Point::median_ms)},
+                        {"p99Ms", column(&Point::p99_ms)}}
+      .dump();
+}
+
+}  // namespace
+
+kj::Promise<void> serve_traffic(Client& client, const HttpRequest& /*request*/, Response& response) {
+  return ask(client.context, ReadMetrics{}, client.options())
+      .then([&context = client.context, &response](const Result<rpc::Answer>& admitted) {
+        if (!admitted) return send_rejection(response, ErrorFormat::kText, 403, admitted.error().message);
+        return send_answer(response, 200, "application/json",
+                           traffic_json(context.traffic, context.loop.now()));
+      });
+}
 
 kj::Promise<void> serve_metrics(Client& client, const HttpRequest& /*request*/, Response& response) {
   return ask(client.context, ReadMetrics{}, client.options())

@@ -257,6 +257,10 @@ class Adapter {
   Json release(const Json& request) {
     const auto handle = find(request);
     handle->is_released = true;
+    if (request.contains("failure")) {
+      const std::string text = request.at("failure");
+      handle->registration ? handle->registration->mark_failed(text) : handle->held().mark_failed(text);
+    }
     if (handle->lock || handle->leadership) check(handle->held().release());
     if (handle->registration) check(handle->registration->deregister());
     if (handle->watch) handle->watch->cancel();
