@@ -24,8 +24,9 @@ constexpr std::array kHandoverTexts = {"",
                                        " because it was removed"};
 
 std::string rounded_text(milliseconds time) {
-  const milliseconds unit(time < std::chrono::seconds(10) ? 100 : 1000);
-  return duration_text(std::max(time, unit) / unit * unit);
+  if (time >= std::chrono::seconds(10)) return duration_text(std::chrono::floor<std::chrono::seconds>(time));
+  const auto tenths = std::max<milliseconds::rep>(time.count() / 100, 1);
+  return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + "s";
 }
 
 }  // namespace
@@ -52,8 +53,10 @@ ElectionReason ClusterObserver::start_leading(Instant now, WallTime wall) {
     return {"the cluster started"};
   const Freshness freshness = contact_.freshness(now);
   if (!freshness.has_caught_up) {
-    return {"there was no leader when this member started; the last write was " +
-            rounded_text(wall - machine_.wall_time()) + " earlier"};
+    return {
+        "this member had just started and found no leader, as after a loss of the quorum; the last write "
+        "was " +
+        rounded_text(wall - machine_.wall_time()) + " earlier"};
   }
   // The last heartbeat would mislead, because a member that was paused receives old heartbeats afterward.
   const std::string outage =

@@ -78,7 +78,8 @@ class Programs(SingleNode):
             post(self.cluster, "config/put", put={"key": "leased/" + name, "value": "v", "lease": lease})
         post(self.cluster, "leases/revoke", lease=leases["revoked"])
         self.ok("del", "leased/deleted")
-        self.ok("put", "leased/expired", "v", "--ttl", "2s")
+        short = post(self.cluster, "leases/grant", ttlMs=2000)["lease"]
+        post(self.cluster, "config/put", put={"key": "leased/expired", "value": "v", "lease": short})
         await_event(self.cluster, "key_deleted", "--prefix", "leased/expired")
 
         def causes():
@@ -127,7 +128,7 @@ class Leaders(unittest.TestCase):
         def find():
             running = ",".join(cluster.endpoint(name) for name in cluster.names if name not in self.down)
             done = cluster.run("events", "--kind", "cluster", endpoints=running)
-            listed = done.json()["events"] if done.status == 0 else []
+            listed = done.json["events"] if done.status == 0 else []
             return next((event for event in listed
                          if event["type"] == event_type and re.search(pattern, f"{event['name']}: {event['reason']}")), None)
         return eventually(find, f"{event_type} matches {pattern}")
