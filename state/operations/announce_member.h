@@ -25,8 +25,8 @@ struct OperationTraits<AnnounceMember> {
   static void encode(const AnnounceMember& announce, auto to) {
     auto out = to.initAnnounceMember();
     out.setMember(announce.member.value());
-    out.setName(announce.name);
-    out.setClientEndpoint(announce.client_endpoint);
+    out.setName(as_text(announce.name));
+    out.setClientEndpoint(as_text(announce.client_endpoint));
     out.setFeatureLevel(announce.feature_level);
   }
   static bool is_in(auto from) { return from.isAnnounceMember(); }

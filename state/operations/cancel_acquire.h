@@ -27,7 +27,7 @@ struct OperationTraits<CancelAcquire> {
 
   static void encode(const CancelAcquire& cancel, auto to) {
     auto out = to.initCancelAcquire();
-    out.setLock(cancel.lock);
+    out.setLock(as_text(cancel.lock));
     out.setLease(cancel.lease.value());
     out.setAttempt(cancel.attempt);
   }

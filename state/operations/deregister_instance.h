@@ -29,8 +29,8 @@ struct OperationTraits<DeregisterInstance> {
 
   static void encode(const DeregisterInstance& wish, auto to) {
     auto out = to.initDeregisterInstance();
-    out.setService(wish.service);
-    out.setId(wish.id);
+    out.setService(as_text(wish.service));
+    out.setId(as_text(wish.id));
     out.setLease(wish.lease.value());
   }
   static bool is_in(auto from) { return from.isDeregisterInstance(); }

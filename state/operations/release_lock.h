@@ -31,7 +31,7 @@ struct OperationTraits<ReleaseLock> {
   static void encode(const ReleaseLock& release, auto to) {
     if (!release.successor.empty()) return write_succession(release, to.initHandOver());
     auto out = to.initReleaseLock();
-    out.setLock(release.lock);
+    out.setLock(as_text(release.lock));
     out.setToken(release.token.value());
   }
   static bool is_in(auto from) { return from.isReleaseLock() || from.isHandOver(); }

@@ -30,8 +30,8 @@ struct OperationTraits<SetMaintenance> {
 
   static void encode(const SetMaintenance& wish, auto to) {
     auto out = to.initSetMaintenance();
-    out.setService(wish.service);
-    out.setId(wish.id);
+    out.setService(as_text(wish.service));
+    out.setId(as_text(wish.id));
     out.setMaintenance(wish.maintenance);
     if (!wish.reason.empty()) out.setReason(as_text(wish.reason));
   }

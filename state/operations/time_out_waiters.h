@@ -27,7 +27,7 @@ struct OperationTraits<TimeOutWaiters> {
   static void encode(const TimeOutWaiters& time_out, auto to) {
     auto waiters = to.initTimeOutWaiters(static_cast<unsigned>(time_out.waiters.size()));
     for (unsigned i = 0; i < waiters.size(); ++i) {
-      waiters[i].setLock(time_out.waiters[i].lock);
+      waiters[i].setLock(as_text(time_out.waiters[i].lock));
       waiters[i].setLease(time_out.waiters[i].lease.value());
       waiters[i].setTicket(time_out.waiters[i].ticket);
     }
