@@ -30,7 +30,7 @@ std::string fatal_signal_name(int signal) {
                                                                   {SIGFPE, "SIGFPE"},
                                                                   {SIGPIPE, "SIGPIPE"},
                                                                   {SIGQUIT, "SIGQUIT"},
-                                                                  {SIGXCPU, "SIGXCPU"}}};
+                                                                  {SIGHUP, "SIGHUP"}}};
   for (const auto& [number, name] : kNames) {
     if (number == signal) return name;
   }
@@ -167,9 +167,12 @@ client::EndReason ChildProcess::end_reason() const {
   using Kind = client::EndReason::Kind;
   const int status = status_.value_or(0);
   const int signal = status - 128;  // also for a shell that reports the signal of its child
-  // A service manager or a terminal can signal the command before it signals this process.
-  if (is_stop_requested_ || signal == SIGTERM || signal == SIGINT || signal == SIGHUP)
+  constexpr std::array kCrashSignals = {SIGSEGV, SIGABRT, SIGBUS, SIGILL, SIGFPE};
+  if (is_stop_requested_ && std::ranges::count(kCrashSignals, signal) == 0)
     return {Kind::kFinished, "stopped on request"};
+  // A service manager or a terminal can signal the command before it signals this process.
+  if (signal == SIGTERM || signal == SIGINT)
+    return {Kind::kFinished, signal == SIGTERM ? "ended by SIGTERM" : "ended by SIGINT"};
   if (status == 0) return {};
   return {Kind::kFailed, was_signalled_ ? "killed by " + fatal_signal_name(signal)
                                         : "exit status " + std::to_string(status)};

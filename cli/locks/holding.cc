@@ -14,6 +14,7 @@
 #include "cli/guard/guard.h"
 #include "cli/locks/election_tokens.h"
 #include "cli/locks/lease_hold.h"
+#include "cli/moment.h"
 #include "cli/quoted_text.h"
 
 namespace holdfast::cli {
@@ -315,6 +316,15 @@ int cancel(client::Lock& lock, int status) {
   return status;
 }
 
+client::EndReason reason_of(const Guard::End& end) {
+  using Kind = client::EndReason::Kind;
+  if (end.cause == Guard::End::Cause::kNotStarted) return {Kind::kFailed, "the command could not be started"};
+  if (end.cause != Guard::End::Cause::kLost) return end.reason;
+  // The cluster learns of the loss only after the outage.
+  const Moment now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+  return {Kind::kLostContact, "the command was terminated at " + moment_text(now)};
+}
+
 /// The guard's life.
 int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard) {
   using Cause = Guard::End::Cause;
@@ -331,9 +341,10 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
   if (context.output.format() == Format::kJson) show_held(context.output, lock);
 
   const Guard::End end = run_command(context, arguments, guard, *held, news);
-  if (end.cause == Cause::kNotStarted) return cancel(lock, end.exit_status);
-  lock.set_end_reason(end.cause == Cause::kLost ? client::EndReason{client::EndReason::Kind::kLostContact}
-                                                : end.reason);
+  // Only a cancellation clears a minimum hold time, and only a release has a reason.
+  if (end.cause == Cause::kNotStarted && arguments.at_least > milliseconds(0))
+    return cancel(lock, end.exit_status);
+  lock.set_end_reason(reason_of(end));
   const bool has_lock_delay = arguments.lock_delay > milliseconds(0);
   if (end.cause == Cause::kLost) {
     complain("lock " + arguments.name + " was lost" + describe_unlock(context, lock) +

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include "base/text.h"
 #include "raft/quorum.h"
@@ -62,7 +63,7 @@ ElectionReason ClusterObserver::start_leading(Instant now, WallTime wall) {
   const std::string outage =
       "; no leader for about " + rounded_text(std::chrono::floor<milliseconds>(freshness.age));
   if (previous_ == options_.raft.self || freshness.age > kLongestElection * options_.raft.election_timeout)
-    return {"the cluster lost its quorum" + outage};
+    return {"the cluster lost its quorum" + outage + disconnected_since(now - freshness.age)};
   return {previous_name() + " " + state::silence_text(has_disconnected(previous_, previous_heard_)) + outage};
 }
 
@@ -91,6 +92,16 @@ bool ClusterObserver::has_disconnected(MemberId member, Instant last_heard) cons
   const auto found = disconnected_at_.find(member);
   return found != disconnected_at_.end() &&
          std::chrono::abs(found->second - last_heard) < options_.raft.election_timeout / 2;
+}
+
+std::string ClusterObserver::disconnected_since(Instant start) const {
+  constexpr std::size_t kMaxNamesBytes = 200;
+  std::vector<std::string> names;
+  for (const raft::Member& voter : driver_.membership().voters) {
+    const auto found = disconnected_at_.find(voter.id);
+    if (found != disconnected_at_.end() && found->second >= start) names.push_back(voter.name);
+  }
+  return names.empty() ? "" : "; disconnected meanwhile: " + abbreviated(joined(names, ", "), kMaxNamesBytes);
 }
 
 /// The timeline still lists a leader that has just removed itself.

@@ -43,6 +43,8 @@ class ClusterObserver {
  private:
   /// Whether the member's connection closed when it fell silent, and not later because of its silence.
   bool has_disconnected(MemberId member, Instant last_heard) const;
+  /// Names the voters whose connections closed after `start`.
+  std::string disconnected_since(Instant start) const;
   std::string previous_name() const;
 
   const Options& options_;

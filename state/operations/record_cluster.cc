@@ -24,9 +24,8 @@ void record_reachability(Tables& tables, const timeline::Member& before, const t
 }  // namespace
 
 std::string silence_text(bool has_disconnected) {
-  return has_disconnected
-             ? "closed its connections, as when a process exits or crashes"
-             : "stopped responding, as when a process is paused, or a machine or the network fails";
+  return has_disconnected ? "closed its connections, as when a process exits or crashes"
+                          : "stopped responding, and may be paused, cut off or down";
 }
 
 Reply OperationTraits<RecordCluster>::apply(const RecordCluster& record, Tables& tables) {

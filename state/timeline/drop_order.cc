@@ -20,6 +20,8 @@ std::vector<std::string_view> folder_path(std::string_view subject) {
   for (int depth = 0; depth < kMaxFolderDepth; ++depth) split_after("/:");
   split_after("-_.");
   path.push_back(subject);
+  // Otherwise each name that starts with a random ID would be a folder of its own.
+  if (path.front().find_first_of("0123456789") != std::string_view::npos) path.insert(path.begin(), "0");
   return path;
 }
 

@@ -43,7 +43,7 @@ class Programs(SingleNode):
     def test_a_crash_is_a_loss_until_a_replacement_is_healthy(self):
         for service, script, cause, reason in (("killed", "kill -KILL $$", "failed", "killed by SIGKILL"),
                                                ("exited", "exit 3", "failed", "exit status 3"), ("done", "exit 0", "request", ""),
-                                               ("stopped", "kill -TERM $$", "request", "stopped on request")):
+                                               ("stopped", "kill -TERM $$", "request", "ended by SIGTERM")):
             self.run_cli(*self.register_words(service, "a", script))
             self.assertEqual(self.last("--service", service), ("instance_deregistered", cause, reason))
         self.assertEqual(self.losses(), {"killed", "exited"})
@@ -57,14 +57,25 @@ class Programs(SingleNode):
         self.assertEqual(self.last("--lock", "job"), ("lock_released", "failed", "exit status 3"))
         [past] = self.ok("locks", "job", "--past")["past"]
         self.assertEqual((past["ending"], past["reason"]), ("released", {"kind": "failed", "text": "exit status 3"}))
+        self.assertEqual(self.run_cli("lock", "job", "--", "/nonexistent").status, 127)
+        self.assertEqual(self.last("--lock", "job"), ("lock_released", "failed", "the command could not be started"))
         self.run_cli("elect", "vote", "me", "--", "sh", "-c", "kill -SEGV $$")
         self.assertEqual(self.last("--lock", "vote"), ("leader_resigned", "failed", "killed by SIGSEGV"))
 
-        leader = self.spawn("elect", "vote", "me", "--", "sh", "-c", "trap 'exit 1' TERM; echo ready; sleep 600 & wait", options=())
-        self.assertEqual(leader.line().strip(), "ready")
-        leader.send(signal.SIGTERM)
-        self.assertEqual(leader.end(), 1)
-        self.assertEqual(self.last("--lock", "vote"), ("leader_resigned", "request", "stopped on request"))
+        for handler, cause, reason in (("exit 1", "request", "stopped on request"), ("kill -ABRT $$", "failed", "killed by SIGABRT")):
+            script = f"trap '{handler}' TERM; echo ready; while :; do sleep 0.1; done"
+            leader = self.spawn("elect", "vote", "me", "--", "sh", "-c", script, options=())
+            self.assertEqual(leader.line().strip(), "ready")
+            leader.send(signal.SIGTERM)
+            leader.end()
+            self.assertEqual(self.last("--lock", "vote"), ("leader_resigned", cause, reason))
+
+    def test_a_busy_writer_has_one_row_among_several_incidents(self):
+        for _ in range(3):
+            self.ok("put", *(word for number in range(40) for word in (f"busy/{number}", "v")))
+            self.run_cli("lock", "between", "--", "false")
+        table = self.run_cli("events", "--since", "1h", text=True).out.decode()
+        self.assertEqual(re.findall(r"busy/\S+.* (\d+ changes of \d+ keys)", table), ["120 changes of 40 keys"])
 
     def test_a_long_reason_is_cut_between_two_characters(self):
         lease = post(self.cluster, "leases/grant", ttlMs=600_000)["lease"]

@@ -223,6 +223,15 @@ TEST_CASE_METHOD(ExplainingCluster, "a reason changes the events of a release, b
   check_checkpoint();
 }
 
+TEST_CASE_METHOD(ExplainingCluster, "a zero byte does not end the name in a release or a deregistration") {
+  const std::string name("a\0b", 3);
+  const LeaseId lease = new_lease();
+  CHECK(apply(ReleaseLock{name, hold(name, lease)}).reply);
+  apply(native(name, name, lease));
+  CHECK(apply(SetMaintenance{name, name, true}).reply);
+  CHECK(apply(DeregisterInstance{name, name, lease}).reply);
+}
+
 TEST_CASE("a reason needs its feature level, a known kind and a bounded text") {
   RecordingCluster cluster;
   const RevokeLease revoke{cluster.new_lease(), {EndReason::Kind::kFailed}};
@@ -286,7 +295,7 @@ TEST_CASE_METHOD(ExplainingCluster, "a loss ends when the service has its health
 
 TEST_CASE_METHOD(ExplainingCluster, "a flood of lock names displaces only the events of its folder") {
   apply(RecordCluster{.members = {{MemberId(1), {"n1", true}}}, .max_bytes = 1 << 20});
-  const std::string flood = GENERATE("teams/shop/order/", "shop:", "order-");
+  const std::string flood = GENERATE("teams/shop/order/", "shop:", "order-", "f");
   const auto lose = [this](const std::string& name) {
     const LeaseId lease = new_lease();
     hold(name, lease);
