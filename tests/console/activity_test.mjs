@@ -144,7 +144,7 @@ test("a user sees only the events of what the user may read", async (t) => {
   await expectText(rowsOf(page, "Events").first(), /Authentication changed Client request Mode on/);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /secret|app\/|web|deploy|Cluster/);
   await button(page, "Policies").click();
-  await expectText(rowsOf(page, "Events").last(), /Role changed .* ana added/);
+  await expectText(rowsOf(page, "Events").last(), /User changed .* ana added/);
   assert.equal(await rowsOf(page, "Events").getByRole("link").count(), 0);
   await button(page, "Locks").click();
   await expectRows(page, "Events", [/Lock lost .* jobs\/report/]);
