@@ -157,6 +157,8 @@ class Incidents(unittest.TestCase):
     @staticmethod
     def masked(text: str) -> set[str]:
         """Returns: the lines without IDs, numbers and the widths of columns."""
+        # On a loaded machine, the leader can fall silent before it is killed.
+        text = re.sub(r"closed its connections, [^;\n]*|stopped responding, [^;\n]*", "failed", text)
         return {" ".join(re.sub(r"\b[0-9a-f]{16}\b|\d[\d.]*(?:[ms]\d*)*", "#", line).split()) for line in text.splitlines()}
 
     def cause_incidents(self, cluster: Cluster, password: pathlib.Path) -> None:
@@ -174,6 +176,9 @@ class Incidents(unittest.TestCase):
             process.end()
         cluster.ok("login", "ana", "--password-file", password)
         cluster.ok("put", "shop/pool-size", "5")
+        successor = min(set(cluster.names) - {cluster.leader()})
+        cluster.ok("leader", "transfer", successor)
+        eventually(lambda: b"on request" in cluster.run("events", "--kind", "cluster").out, "the transfer is recorded")
         cluster.kill(cluster.leader())
 
     def test_each_command_prints_what_the_page_shows(self) -> None:

@@ -56,6 +56,7 @@ struct GatedMember : node::OneNode {
   node::Node node;
   ServiceContext context;
   bool is_cut_off = false;  ///< messages to it wait
+  bool is_silent = false;   ///< messages from it are lost
   std::vector<raft::Message> inbox;
 };
 
@@ -207,6 +208,7 @@ class Gates : private OtherMembers {
         }
         member.settle();
         for (raft::Message& message : std::exchange(member.transport.sent, {})) {
+          if (member.is_silent) continue;
           members_.at(message.to.value() - 1).inbox.push_back(std::move(message));
           is_busy = true;
         }

@@ -52,5 +52,50 @@ TEST_CASE_METHOD(LosingCluster, "losses are logged at most every 10 seconds, and
   CHECK(duty.due() == kNever);
 }
 
+TEST_CASE_METHOD(Gates, "the timeline distinguishes a crashed leader, a paused leader and a lost quorum") {
+  GatedMember& old = leader();
+  const std::string name = old.context.identity.name;
+  const auto set_away = [](GatedMember& member, bool is_away) {
+    member.is_cut_off = member.is_silent = is_away;
+  };
+  const auto newest = [this](timeline::Type type) {
+    timeline::Event found;
+    for (const auto& [number, event] : leader().node.machine().tables().timeline.rows().events.all()) {
+      if (event.type == type) found = event;
+    }
+    return found;
+  };
+  using enum timeline::Type;
+  CHECK(newest(kClusterLeaderElected).reason == "the cluster started");
+
+  SECTION("a crash") {
+    set_away(old, true);
+    for (GatedMember& member : members()) {
+      if (&member != &old) member.node.peer_lost(old.node.id());
+    }
+    pass(minutes(2));
+    CHECK_THAT(newest(kClusterLeaderElected).reason, Catch::StartsWith(name + " closed its connections"));
+    CHECK_THAT(newest(kMemberUnreachable).reason, Catch::StartsWith("closed its connections"));
+  }
+  SECTION("a pause") {
+    set_away(old, true);
+    pass(minutes(2));
+    CHECK_THAT(newest(kClusterLeaderElected).reason, Catch::StartsWith(name + " stopped responding"));
+    CHECK(newest(kMemberUnreachable).subject == name);
+    CHECK(newest(kMemberReturned).subject.empty());
+    set_away(old, false);
+    pass(minutes(1));
+    CHECK_THAT(newest(kMemberReturned).detail, Catch::Matches("after 12\\ds"));
+  }
+  SECTION("a lost quorum") {
+    for (GatedMember& member : members()) set_away(member, &member != &old);
+    pass(minutes(10));
+    for (GatedMember& member : members()) set_away(member, false);
+    pass(minutes(2));
+    CHECK_THAT(newest(kClusterLeaderElected).reason,
+               Catch::Matches("the cluster lost its quorum; no leader for about 6[0-4]\\ds"));
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::rpc
