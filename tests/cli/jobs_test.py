@@ -136,7 +136,8 @@ class Once(Jobs):
         allowed = self.script("allowed/job", "exit 7\n").parent
         self.assertEqual(self.run_with_path(f"{path}:{allowed}", "nightly", "--once", "monday", "--", "job"), (7, ""))
         self.assertEqual([past["once"] for past in self.ok("locks", "nightly", "--past")["past"]], ["monday"])
-        self.assertRegex(self.run_cli("locks", "nightly", "--past", text=True).out.decode(), r"END +RUN\n.*released; failed: exit status 7 +monday\n")
+        self.assertRegex(self.run_cli("locks", "nightly", "--past", text=True).out.decode(),
+                         r"END +RUN\n.*released; failed: exit status 7 +monday\n")
 
     def test_a_missing_interpreter_behind_env_does_not_use_up_the_run(self):
         for line, status in (("missing", 127), ("sh\r", 127), ("sh ", 7)):
