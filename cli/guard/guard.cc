@@ -178,8 +178,8 @@ Guard::End Guard::run(Launch launch, ChildProcess::Rest rest, const GuardedLock&
     return is_safe;
   };
   auto command = ChildProcess::start(std::move(launch), rest);
-  const End end = command ? watch(*command, held, supervisor)
-                          : End{is_safe ? End::Cause::kNotStarted : End::Cause::kLost, command.error()};
+  End end = command ? watch(*command, held, supervisor)
+                    : End{is_safe ? End::Cause::kNotStarted : End::Cause::kLost, command.error()};
   record_.deadlines.command = 0;
   return end;
 }
