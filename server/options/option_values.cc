@@ -139,6 +139,18 @@ Applied apply_restore(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_min_revision(const std::string& text, Options& options) {
+  // SDKs for JavaScript keep revisions in doubles, which are exact up to 2^53.
+  constexpr std::size_t kMaxRevision = 8'000'000'000'000'000;
+  std::size_t revision = 0;
+  if (Applied applied = apply_count(text, revision); !applied) return applied;
+  if (revision > kMaxRevision)
+    return fail(Errc::kInvalidArgument,
+                text + " is too high; the maximum is " + std::to_string(kMaxRevision));
+  options.restoring.min_revision = revision;
+  return {};
+}
+
 Applied apply_force_new_cluster(const std::string& text, Options& options) {
   if (apply_switch(text, options.force_new_cluster)) return {};
   if (auto good = check_member_name(text); !good) return good;
@@ -352,9 +364,26 @@ std::vector<OptionValue> options_of_backups() {
 std::vector<OptionValue> options_of_recovery() {
   return {
       {"restore", "FILE",
-       "Bootstrap a new cluster from this backup, created by \"holdfast snapshot save\". Use the same file "
-       "on every member. Used only on the first start",
+       "Bootstrap a new cluster from this backup or from a snapshot of etcd. Use the same file on every "
+       "member. Used only on the first start",
        apply_restore},
+      {"restore-min-revision", "NUMBER",
+       "With --restore, start the revisions above this number, the highest revision that a client may "
+       "remember. Use the same value on every member",
+       apply_min_revision},
+      {"restore-other-members", "",
+       "With --restore and a snapshot of etcd, accept initial members that differ from the snapshot's "
+       "members",
+       [](const std::string& text, Options& options) {
+         return apply_switch(text, options.restoring.allows_other_members);
+       }},
+      {"restore-partial", "",
+       "With --restore and a snapshot of etcd, leave out what Holdfast cannot store. Without this option, "
+       "the "
+       "member lists those parts and exits",
+       [](const std::string& text, Options& options) {
+         return apply_switch(text, options.restoring.allows_losses);
+       }},
       {"force-new-cluster", std::string(kOptionalName),
        "Bootstrap a new cluster from the data of the named member, or of this member, after a majority of "
        "the "
@@ -537,6 +566,8 @@ Result<void> check_together(const Options& options) {
                 "--restore cannot be combined with --join; use --restore to bootstrap a new cluster from a "
                 "backup, or --join to join a running cluster");
   }
+  if (options.restoring.min_revision != 0 && options.restore.empty())
+    return fail(Errc::kInvalidArgument, "--restore-min-revision requires --restore FILE");
   if (options.force_new_cluster && options.rejoin) {
     return fail(Errc::kInvalidArgument,
                 "--force-new-cluster cannot be combined with --rejoin; use --force-new-cluster to keep this "

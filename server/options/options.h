@@ -98,6 +98,13 @@ struct BackupOptions {
   EmptyStart empty_start = EmptyStart::kWarn;
 };
 
+/// What --restore does with its file. Ref: docs/operating/backups.md
+struct RestoreOptions {
+  std::uint64_t min_revision = 0;
+  bool allows_other_members = false;  ///< than those in a snapshot of etcd
+  bool allows_losses = false;         ///< of the parts of such a snapshot that Holdfast cannot store
+};
+
 /// docs/operating/users-and-audit.md
 struct UserOptions {
   std::string root_password = {};  ///< empty: a new cluster has no users
@@ -141,6 +148,7 @@ struct Options {
   std::filesystem::path restore;            ///< found the cluster with this backup; at the first boot only
   bool force_new_cluster = false;           ///< found a new cluster with this member's data alone
   std::string survivor;                     ///< with force_new_cluster, the member to do so; empty: this one
+  RestoreOptions restoring = {};
   BackupOptions backups = {};
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
