@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <chrono>
 #include <memory>
+#include <thread>
 
 #include "base/text.h"
 #include "cli/command.h"
@@ -18,7 +20,8 @@ namespace {
 const client::MemberInfo* history_of(const client::ClusterStatus& status) {
   const client::MemberInfo* best = nullptr;
   for (const client::MemberInfo& member : status.members) {
-    if (!member.history_limits) continue;
+    // The limits take effect with the cluster's first entries.
+    if (!member.history_limits || member.applied_index == 0) continue;
     if (member.name == status.leader) return &member;
     if (!best || member.applied_index > best->applied_index) best = &member;
   }
@@ -186,11 +189,36 @@ Json format_json(const client::ClusterStatus& status) {
   return json;
 }
 
+/// Members learn each other's client addresses from the log. Until the cluster has formed, only the
+/// command's own endpoints can therefore show whether the other members are running.
+void add_initial_members(client::Client& client, client::ClusterStatus& status) {
+  const auto is_waiting = [](const client::MemberInfo& member) {
+    return std::ranges::count(member.conditions, "waits_for_founders", &client::Condition::name) > 0;
+  };
+  if (std::ranges::none_of(status.members, is_waiting)) return;
+  const auto endpoints = client.health().value_or(std::vector<client::EndpointHealth>());
+  for (client::MemberInfo& member : status.members) {
+    if (!member.endpoint.empty()) continue;
+    const auto found = std::ranges::find(endpoints, member.name, &client::EndpointHealth::name);
+    if (found == endpoints.end()) {
+      member.conditions = {
+          client::Condition{"unreachable",
+                            "did not respond at any of --endpoints, and its client address is unknown until "
+                            "the cluster has formed"}};
+    } else {
+      member.endpoint = found->endpoint;
+      member.healthy = true;
+      member.conditions = found->conditions;
+    }
+  }
+}
+
 int status(Context& context, const NoArguments&) {
   context.options.credentials.serializable_login = true;
   client::Client client = context.connect();
-  const auto found = client.status();
+  auto found = client.status();
   if (!found) return fail(found.error());
+  add_initial_members(client, *found);
   context.output.show([&] { return format_text(*found) + auth_text(*found); },
                       [&] { return format_json(*found); });
   return kDone;
@@ -245,9 +273,37 @@ Json format_json(const std::vector<client::EndpointHealth>& endpoints) {
   return json;
 }
 
+/// Whether the endpoint is healthy, or is in a state that every member passes through when it starts.
+bool is_healthy_or_starting(const client::EndpointHealth& endpoint) {
+  if (endpoint.healthy) return true;
+  if (endpoint.conditions.empty()) return false;
+  const auto& [name, reason] = endpoint.conditions.front();
+  if (name == "unreachable") return reason.find("connection refused") != std::string::npos;
+  return name == "no_cluster" || name == "not_a_member" || name == "waits_for_founders" ||
+         name == "no_leader" || name == "awaits_users" || name == "behind" || name == "not_voting";
+}
+
+/// Repeats the check within the timeout while members may be starting.
+client::Result<std::vector<client::EndpointHealth>> await_health(const Context& context, bool alive) {
+  using Clock = std::chrono::steady_clock;
+  constexpr milliseconds kPause{100};
+  const auto deadline = Clock::now() + context.options.timeout;
+  // With less time, the last check would report a slow member as unreachable.
+  const milliseconds shortest_check = std::min(context.options.timeout / 2, milliseconds(2000));
+  Context attempt{context.options, Output(context.options.format), {}};
+  while (true) {
+    auto checked = attempt.connect().health({alive});
+    attempt.options.timeout = std::chrono::floor<milliseconds>(deadline - Clock::now()) - kPause;
+    if (!checked || attempt.options.timeout < shortest_check ||
+        std::ranges::all_of(*checked, &client::EndpointHealth::healthy) ||
+        !std::ranges::all_of(*checked, is_healthy_or_starting))
+      return checked;
+    std::this_thread::sleep_for(kPause);
+  }
+}
+
 int health(Context& context, const HealthArguments& arguments) {
-  client::Client client = context.connect();
-  const auto asked = client.health({arguments.alive});
+  const auto asked = await_health(context, arguments.alive);
   if (!asked) return fail(asked.error());
   context.output.show([&] { return format_text(*asked); }, [&] { return format_json(*asked); });
   const bool healthy =

@@ -164,9 +164,33 @@ client::Error atomic_error(Changes changes, const client::Error& limit) {
                           ", and --atomic forbids several, so no keys were changed: " + limit.message};
 }
 
+/// Errors: kPermissionDenied if the caller may not write one of the keys.
+client::Result<void> check_permission(client::Client& client, Changes changes) {
+  const auto caller = client.show_auth(client::AuthSubject::kCaller);
+  if (!caller || caller->mode != client::AuthMode::kOn || caller->users.empty()) return {};
+  const auto check_range = [&](const KeyChange& first, const KeyChange& last) {
+    return client.check_right(caller->users.front().name, {client::Right::Kind::kKeys, client::Right::kWrite,
+                                                           first.key, last.key + '\0'});
+  };
+  // A denied range can be missing only keys that do not change, so it is halved until a key is denied.
+  for (std::vector<Changes> ranges = {changes}; !ranges.empty();) {
+    const Changes range = ranges.back();
+    ranges.pop_back();
+    const auto checked = check_range(range.front(), range.back());
+    if (!checked) return {};  // the checks that follow report an outage
+    if (checked->allowed) continue;
+    if (range.size() == 1)
+      return tl::unexpected(client::Error{client::Errc::kPermissionDenied, checked->reason});
+    ranges.push_back(range.subspan(range.size() / 2));
+    ranges.push_back(range.first(range.size() / 2));
+  }
+  return {};
+}
+
 /// Returns the error that write() would return, as far as it can be known without writing.
 client::Result<void> rehearse(client::Client& client, const std::vector<KeyChange>& changes, bool atomic) {
   if (changes.empty()) return {};
+  if (auto permitted = check_permission(client, changes); !permitted) return permitted;
   if (auto allowed = check_rules(client, changes); !allowed) return allowed;
   const auto result = transact_all(client, changes, size_probe);
   if (result) return {};

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -41,6 +42,7 @@ struct SavedLogin {
   std::string path;  ///< empty: there is no saved login
   std::string token;
   std::string user;
+  std::vector<std::string> endpoints;
 };
 
 /// Returns: the newest login that may be sent to `endpoints`. An empty `user` matches every user.
@@ -60,9 +62,26 @@ SavedLogin find_saved_login(const fs::path& directory, const std::vector<std::st
     const std::pair candidate(entry.last_write_time(error), entry.path().string());
     if (!std::all_of(endpoints.begin(), endpoints.end(), is_known) || candidate < newest) continue;
     newest = candidate;
-    found = {entry.path(), lines[0], lines[1]};
+    found = {entry.path(), lines[0], lines[1], known};
   }
   return found;
+}
+
+/// Explains why a login for some of the endpoints is not used. An old login has probably expired anyway.
+void report_unused_login(const Options& options) {
+  for (const std::string& endpoint : options.endpoints) {
+    const SavedLogin login = find_saved_login(directory_of_logins(), {endpoint}, options.user);
+    std::error_code error;
+    if (login.path.empty() ||
+        fs::last_write_time(login.path, error) < fs::file_time_type::clock::now() - std::chrono::hours(24))
+      continue;
+    std::vector<std::string> unknown;
+    for (const std::string& other : options.endpoints) {
+      if (std::ranges::count(login.endpoints, other) == 0) unknown.push_back(other);
+    }
+    return complain("the saved login of " + login.user + " is not used, because it does not cover " +
+                    joined(unknown, ", ") + "; run holdfast login " + login.user);
+  }
 }
 
 bool has_client_certificate(const client::TlsOptions& tls) {
@@ -243,8 +262,11 @@ client::Result<void> find_credentials(Options& options, const std::vector<std::s
     const bool may_use_certificate = (is_typed("--certs") || is_typed("--cert")) && !is_typed("--user") &&
                                      has_client_certificate(options.tls);
     options.token_file = login.path;
-    if (!login.path.empty())
+    if (login.path.empty()) {
+      report_unused_login(options);
+    } else {
       options.credentials = credentials_of(login, options.endpoints, may_use_certificate);
+    }
   }
   if (options.credentials.token.empty()) {
     auto credentials = read_credentials(options);

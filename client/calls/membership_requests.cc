@@ -163,7 +163,9 @@ kj::Promise<Changed> add_member(Engine& engine, std::string name, std::string pe
 }
 
 kj::Promise<Changed> promote_member(Engine& engine, std::string name) {
-  return promote(engine, name, engine.call_deadline());
+  const Instant deadline = engine.call_deadline();
+  return repeat_while(Errc::kNotCaughtUp, engine, deadline,
+                      [&engine, name, deadline] { return promote(engine, name, deadline); });
 }
 
 kj::Promise<Changed> resize(Engine& engine, std::uint32_t size) {

@@ -1,4 +1,5 @@
 """Whom a command acts as: logins, tokens, their files, and the prompt for a password."""
+import os
 import pathlib
 import shutil
 import signal
@@ -6,7 +7,7 @@ import termios
 import time
 import unittest
 
-from cluster import BIN, eventually
+from cluster import BIN, Done, eventually
 from terminal_test import Session
 from with_users import WithUsers, password_of
 
@@ -49,6 +50,32 @@ class Logins(unittest.TestCase):
         for copy in copies:
             self.assertIn("log in again", cluster.refusal(copy, "whoami"))
         self.assertIn("not logged in at these endpoints", cluster.refusal(None, "--user", "ana", "logout"))
+
+    def test_a_login_that_does_not_cover_an_endpoint_is_reported(self) -> None:
+        self.cluster.variables = {}
+        saved = self.log_in("ana")
+        other_name = self.cluster.endpoint("n1").replace("127.0.0.1", "localhost")
+        endpoints = f"{self.cluster.endpoint('n1')},{other_name}"
+        done = self.cluster.run("whoami", endpoints=endpoints)
+        self.assertEqual(done.status, 1, done)
+        self.assertIn(f"the saved login of ana is not used, because it does not cover {other_name};", done.err.decode())
+        os.utime(saved, (0, time.time() - 25 * 3600))
+        self.assertNotIn(b"saved login", self.cluster.run("whoami", endpoints=endpoints).err)
+        self.log_in("ana", endpoints=endpoints)
+        self.assertEqual(self.cluster.run("whoami", endpoints=endpoints).err, b"")
+
+    def test_a_dry_run_needs_the_permission_to_write_each_changed_key(self) -> None:
+        cluster = self.cluster
+        cluster.add_user("editor", "read keys:app/", "write key:app/a key:app/c key:app/d")
+
+        def dry_run(*names: str) -> Done:
+            file = cluster.file("app.env", "".join(f"{name}=1\n" for name in names))
+            return cluster.run_as("editor", "import", file, "--prefix", "app/", "--dry-run")
+        self.assertEqual(dry_run("a", "c", "d").status, 0)
+        denied = dry_run("a", "b", "c", "d")
+        self.assertEqual(denied.status, 1, denied)
+        self.assertIn(b"write key:app/b", denied.err)
+        self.assertEqual(cluster.run("get", "app/a").status, 1)
 
     def test_a_token_file_that_others_could_read_is_replaced_by_one_that_they_cannot(self):
         path = self.cluster.file("open", "")

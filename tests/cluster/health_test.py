@@ -2,7 +2,9 @@
 import signal
 import unittest
 
-from cluster import FIXED_LEADER, Cluster, eventually, free_ports
+from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually, free_ports
+
+SHORT_WAIT = ("--timeout", "3s")  # for checks that fail, which wait for members that may be starting
 
 
 def conditions(member):
@@ -22,9 +24,26 @@ class Health(unittest.TestCase):
             cluster.kill(gone)
             here, there = cluster.endpoint(stays), cluster.endpoint(gone)
             self.assertEqual(self.health(cluster, here), (0, {here: {}}))
-            status, found = self.health(cluster, here, there)
+            status, found = self.health(cluster, here, there, options=SHORT_WAIT)
             self.assertEqual((status, found[here], list(found[there])), (3, {}, ["unreachable"]))
             self.assertIn("refused", found[there]["unreachable"])
+
+    def test_status_shows_the_running_members_of_a_new_cluster_and_health_waits_for_the_last(self) -> None:
+        cluster = Cluster()
+        self.addCleanup(cluster.close)
+        for name in ("n1", "n2"):
+            cluster.start(name)
+            cluster.ok("health", "--alive", endpoints=cluster.endpoint(name))
+        status = cluster.ok("status")
+        members = {member["name"]: member for member in status["members"]}
+        self.assertEqual(members["n2"]["endpoint"], cluster.endpoint("n2"))
+        self.assertIn("waits_for_founders", conditions(members["n2"]))
+        self.assertEqual(list(conditions(members["n3"])), ["unreachable"])
+        self.assertIsNone(status["history"])
+
+        waiting = cluster.spawn("health", "--timeout", f"{PATIENCE:g}s")
+        cluster.start("n3")
+        self.assertEqual(waiting.end(), 0)
 
     def test_without_a_leader_a_member_is_alive_and_not_healthy(self):
         with Cluster() as cluster:
@@ -32,8 +51,8 @@ class Health(unittest.TestCase):
             for name in cluster.names[1:]:
                 cluster.kill(name)
             here = cluster.endpoint(stays)
-            eventually(lambda: "no_leader" in self.health(cluster, here)[1][here], "it knows no leader")
-            status, found = self.health(cluster, here)
+            eventually(lambda: "no_leader" in self.health(cluster, here, options=SHORT_WAIT)[1][here], "it knows no leader")
+            status, found = self.health(cluster, here, options=SHORT_WAIT)
             self.assertEqual(status, 3)
             self.assertIn("0 of 2 other members", found[here]["no_leader"])
             self.assertEqual(self.health(cluster, here, flags=("--alive",)), (0, {here: {}}))

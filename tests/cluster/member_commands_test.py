@@ -25,7 +25,7 @@ class MemberCommands(unittest.TestCase):
             added = cluster.ok("member", "add", "n4", cluster.peer("n4"), "--learner")
             self.assertEqual(added["role"], "learner")
             # Nobody has started it: it has nothing of the log.
-            self.refused(cluster, ["n4", "is not responding", "--join"], "promote", "n4")
+            self.refused(cluster, ["n4", "is not responding", "--join"], "promote", "n4", "--timeout", "2s")
             self.refused(cluster, ["n4", "already", "promote"], "add", "n4", cluster.peer("n4"))
             self.refused(cluster, ["n9", "n1, n2, n3, n4"], "promote", "n9")
             self.refused(cluster, ["n1", "already a voter"], "promote", "n1")
@@ -41,6 +41,14 @@ class MemberCommands(unittest.TestCase):
             others = [name for name in cluster.founders if name != cluster.leader()]
             cluster.kill(others[0])
             cluster.ok("put", "kept", "by three of four")
+
+    def test_promote_waits_for_a_learner_that_is_starting(self) -> None:
+        with Changing(members=1) as cluster:
+            cluster.add_name("n2")
+            cluster.ok("member", "add", "n2", cluster.peer("n2"), "--learner")
+            promoting = cluster.spawn("member", "promote", "n2", "--timeout", f"{PATIENCE:g}s")
+            cluster.join("n2")
+            self.assertEqual(promoting.json()["role"], "voter")
 
     def test_a_member_is_added_and_becomes_a_voter_in_one_command(self):
         with Changing(members=1) as cluster:
