@@ -73,6 +73,8 @@ class Machines:
         words = shlex.split(self.here(command, machine))
         if words[0] == "systemctl":
             return self.service(machine, words[1])
+        if words[0] == "sleep":  # for the holders of locks, of which the test has none
+            return None
         if words[0] == "export":
             name, value = words[1].split("=", 1)
             self.environment[name] = value

@@ -25,6 +25,14 @@ class Reference(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "--help has .*DNS"):
             reference.updated(BIN / "holdfastd", text.replace("<!-- packaging/reference.py: DNS -->", ""))
 
+    def test_the_guarantees_name_invariants_of_the_simulator(self) -> None:
+        """tests/style/links.py checks the names of the test files."""
+        page = (reference.REFERENCE / "guarantees.md").read_text(encoding="utf-8")
+        named = {name for cell in re.findall(r"^\|.*\| (.*) \|$", page, re.M) for name in re.findall(r"\*([a-z' ]+)\*", cell)}
+        source = (pathlib.Path(__file__).parents[1] / "sim/invariant.cc").read_text(encoding="utf-8")
+        self.assertIn("mutual exclusion", named)
+        self.assertEqual(named - set(re.findall(r'return "(.+)";', source)), set())
+
     def test_every_exported_metric_is_listed(self) -> None:
         """metrics_test.py checks the opposite direction."""
         cluster = Cluster()
