@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "net/http_date.h"
 #include "net/kj_time.h"
 #include "state/feature_level.h"
 
@@ -21,6 +22,7 @@ std::string probe_response(std::string_view request, const std::string& reason) 
   const bool is_liveness = target.starts_with("/livez");
   const std::string body = is_liveness ? "ok" : reason + "\n";
   return std::string("HTTP/1.1 ") + (is_liveness ? "200 OK" : "503 Service Unavailable") +
+         "\r\nDate: " + std::string(net::http_date()) +
          "\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
          "Connection: close\r\nContent-Length: " +
          std::to_string(body.size()) + "\r\n\r\n" + body;

@@ -1,10 +1,13 @@
-"""The routes of the HTTP layer: error formats, static files, query parameters, --cors, and web pages behind nginx."""
+"""The routes of the HTTP layer: error formats, framing, static files, query parameters, --cors, and web pages behind nginx."""
 import contextlib
+import email.utils
 import http.client
 import json
 import pathlib
+import re
 import ssl
 import subprocess
+import time
 import unittest
 
 from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
@@ -38,7 +41,7 @@ class Errors(WithMember):
             received = b""
             while piece := link.recv(1 << 16):
                 received += piece
-        last = received[received.rindex(b"HTTP/1.1 "):]
+        last = received[[*re.finditer(rb"HTTP/1\.1 \d{3} ", received)][-1].start():]
         return int(last[9:12]), json.loads(last.split(b"\r\n\r\n")[1])["error"]
 
     def test_http1_errors_have_a_code_only_under_v1(self):
@@ -58,6 +61,47 @@ class Errors(WithMember):
                 self.assertTrue(error["message"])
                 found, error = self.last_error("GET /v1/ HTTP/1.1\r\n\r\n" + text.format("/v3/kv/put"))
                 self.assertEqual((found, type(error)), (status, str))
+
+    def test_ambiguous_framing_is_rejected_and_closes_the_connection(self) -> None:
+        chunked = "Transfer-Encoding: chunked\r\n\r\n"
+        for rest, message in [("1.1\r\nContent-Length : 2\r\n\r\n{}", "before its colon"),
+                              ("1.1\r\nA: b\rContent-Length: 2\r\n\r\n{}", "CR without an LF"),
+                              ("1.1\rContent-Length: 2\r\n\r\n{}", "CR without an LF"),
+                              ("1.1\r\nContent-Length:\r\n 2\r\n\r\n{}", "Content-Length is empty"),
+                              ("1.1\r\nA: b\r\n\tc\r\n\r\n", "starts with whitespace"),
+                              ("1.1\r\n Content-Length: 2\r\n\r\n{}", "starts with whitespace"),
+                              ("1.1\r\nA: \0\r\nContent-Length: 2\r\n\r\n{}", "NUL"),
+                              ("1.1\r\nHost: a\r\nhost: b\r\n\r\n", "two Host headers"),
+                              ("1.1\r\nContent-Length: 2\r\nContent-Length: 0\r\n\r\n{}", "one decimal number"),
+                              ("1.1\r\nContent-Length: +2\r\n\r\n{}", "one decimal number"),
+                              ("1.1\r\nTransfer-Encoding: \r\nContent-Length: 2\r\n\r\n{}", "Transfer-Encoding is empty"),
+                              ("1.1\r\nTransfer-Encoding: identity\r\n\r\n", "only supported Transfer-Encoding"),
+                              (f"1.1\r\n{chunked}2\n{{}}\r\n0\r\n\r\n", "malformed"),
+                              (f"1.0\r\n{chunked}2\r\n{{}}\r\n0\r\n\r\n", "HTTP/1.0 has no Transfer-Encoding"),
+                              ("0.9\r\n\r\n", "must end with HTTP/1.1")]:
+            with self.subTest(rest):
+                status, error = self.last_error(f"POST /v1/config/get HTTP/{rest}GET /version HTTP/1.1\r\n\r\n")
+                self.assertEqual(status, 400)
+                self.assertIn(message, error["message"])
+
+    def test_responses_have_the_date(self) -> None:
+        for protocol, header in (("--http1.1", "A: b"), ("--http2-prior-knowledge", "A: b"), ("--http1.1", "A : b")):
+            before = int(time.time())
+            date = subprocess.check_output(["curl", "-sS", "--noproxy", "*", protocol, "-H", header, "-o", "/dev/null",
+                                            "-w", "%header{date}", f"http://{self.cluster.endpoint('n1')}/version"],
+                                           text=True, timeout=PATIENCE)
+            self.assertIn(date, [email.utils.formatdate(second, usegmt=True) for second in range(before, int(time.time()) + 1)])
+
+    def test_http_1_0_gets_neither_chunks_nor_status_100(self) -> None:
+        for path, request, start in (("/v3/watch", {"create_request": {"key": "YQ=="}}, b'{"result"'),
+                                     ("/v1/config/watch", {"range": {"key": "a"}}, b"event: ")):
+            with self.subTest(path), connect(self.cluster) as link, link.makefile("rb") as incoming:
+                body = json.dumps(request)
+                link.sendall(f"POST {path} HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+                self.assertEqual(incoming.readline(), b"HTTP/1.1 200 OK\r\n")
+                headers = http.client.parse_headers(incoming)
+                self.assertEqual((headers["Transfer-Encoding"], headers["Connection"]), (None, "close"))
+                self.assertEqual(incoming.read(len(start)), start)
 
     def test_a_rejected_head_request_gets_no_body(self):
         with connect(self.cluster) as link:
@@ -191,7 +235,7 @@ class BehindNginx(WithMember):
                                         ("/v3/watch", {"create_request": {"key": "Y29sb3I="}}, b'"Ymx1ZQ=="')):
             with self.subTest(path):
                 events = self.post(path, request)
-                self.assertEqual(events.headers["Cache-Control"], "no-store")
+                self.assertEqual(events.headers["Cache-Control"], "no-store, no-transform")
                 events.readline()
                 self.cluster.ok("put", "color", "blue")
                 self.assertTrue(any(expected in line for line in events))

@@ -25,7 +25,11 @@ std::vector<std::string> http_stream_seeds() {
           post("/v3/lease/grant", R"({"TTL":"10","ID":7})") + post("/v3/lease/keepalive", R"({"ID":"7"})"),
           get("/health") + get("/metrics") + get("/version"),
           "POST /v3/kv/put HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
-          "e\r\n{\"key\":\"aw==\"}\r\n0\r\n\r\n"};
+          "e\r\n{\"key\":\"aw==\"}\r\n0\r\n\r\n",
+          "POST /v3/watch HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: "
+          "33\r\n\r\n{\"create_request\":{\"key\":\"aw==\"}}",
+          "POST /v3/kv/put HTTP/1.1\r\nHost: h\r\nContent-Length : 2\r\nA: b\rc\r\n d\r\n\r\n{}",
+          "GET /v1/kv/?recurse HTTP/1.1\r\nHost: localhost\r\nAccept-Encoding: gzip;q=0.5, *;q=0\r\n\r\n"};
 }
 
 }  // namespace holdfast::fuzz

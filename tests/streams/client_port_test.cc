@@ -119,9 +119,9 @@ std::string with_length(const std::string& body) {
   return "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
 }
 
-/// With chunk extensions, trailers and bare line feeds, all of which RFC 9112 lets a server accept.
+/// With chunk extensions and trailers.
 std::string in_chunks(std::string_view body, Random& random) {
-  const std::string newline = random.chance(30) ? "\n" : "\r\n";
+  const std::string newline = "\r\n";
   const std::size_t largest = std::max<std::size_t>(body.size() >> random.below(12), 1);
   std::string text = "Transfer-Encoding: chunked\r\n\r\n";
   while (!body.empty()) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 #include <utility>
+#include "net/http_date.h"
 #include "rpc/http/transport/http1_request.h"
 #include "rpc/http/transport/http1_response.h"
 
@@ -155,6 +156,7 @@ void Http1Connection::abort(unsigned status, std::string_view message) {
   const std::string_view target = exchange_ ? exchange_->request.target() : request_target(stream_.input());
   const std::string body = service_->error_response(target, status, message).body;
   stream_.write_now({"HTTP/1.1 ", std::to_string(status), " ", reason_phrase(status).cStr(),
+                     "\r\nDate: ", net::http_date(),
                      "\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: ",
                      std::to_string(body.size()), "\r\n\r\n", body});
   close();

@@ -21,18 +21,22 @@ std::optional<Http1Request::Rejection> Http1Request::parse(const Service& servic
     return Rejection{kLargeHeaders, std::string(kHeadersTooLarge)};
   }
   const std::string_view head = head_;
+  if (const Result<void> valid = check_head(head); !valid) return Rejection{400, valid.error().message};
   std::string_view version = head.substr(0, head.find('\n'));
   version = trimmed(version.substr(target_.end() - head.begin()));
-  const bool is_http_1_0 = version == "HTTP/1.0";
+  is_http_1_0_ = version == "HTTP/1.0" || version.empty();
   // KJ ignores the rest of the line, so "DELETE /v1/kv/my key" would delete the key "my".
-  const bool has_space_in_target = version.find_first_of(" \t") != std::string_view::npos;
+  const bool is_version = version.empty() || (version.size() == 8 && version.starts_with("HTTP/1."));
   const std::size_t empty_line_bytes = head.ends_with("\r\n") ? 2 : 1;
   const auto parsed = headers.tryParseRequest({head_.data(), head_.size() - empty_line_bytes});
   if (parsed.is<kj::HttpHeaders::ProtocolError>()) {
     const auto& error = parsed.get<kj::HttpHeaders::ProtocolError>();
     return Rejection{error.statusCode, error.description.cStr()};
   }
-  if (has_space_in_target) return Rejection{400, "the URL contains a space; write it as %20"};
+  if (!is_version) {
+    return Rejection{400, version.starts_with("HTTP/") ? "the request line must end with HTTP/1.1 or HTTP/1.0"
+                                                       : "the URL contains a space; write it as %20"};
+  }
   const auto& line = parsed.get<kj::HttpHeaders::Request>();
   verb = line.method;
   const Result<BodyFraming> framing =
@@ -40,7 +44,9 @@ std::optional<Http1Request::Rejection> Http1Request::parse(const Service& servic
                                 find_header(headers, kj::HttpHeaderId::TRANSFER_ENCODING));
   if (!framing) return Rejection{400, framing.error().message};
   framing_ = *framing;
-  is_last_ = is_http_1_0 || has_connection_close(headers);
+  if (is_http_1_0_ && !framing_.remaining_bytes())
+    return Rejection{400, "HTTP/1.0 has no Transfer-Encoding; send Content-Length, or use HTTP/1.1"};
+  is_last_ = is_http_1_0_ || has_connection_close(headers);
   finish_head({line.url.begin(), line.url.size()}, service);
   if (!expects_continue()) take_small_body();
   return std::nullopt;

@@ -29,6 +29,8 @@ class Http1Request final : public HttpRequest {
   /// Also available after a rejection.
   std::string_view target() const { return target_; }
 
+  /// Such a client supports neither chunks nor status 100, and sends only one request.
+  bool is_http_1_0() const { return is_http_1_0_; }
   /// False if the client wants the connection closed, or if it is unknown whether the client will send the
   /// body.
   bool allows_next_request() const { return !is_last_ && !expects_continue(); }
@@ -41,7 +43,9 @@ class Http1Request final : public HttpRequest {
   void input_changed();
 
  private:
-  void send_continue() override { stream_.write_now({"HTTP/1.1 100 Continue\r\n\r\n"}); }
+  void send_continue() override {
+    if (!is_http_1_0_) stream_.write_now({"HTTP/1.1 100 Continue\r\n\r\n"});
+  }
   /// Errors: FAILED if the body is malformed, and DISCONNECTED if the input ends inside the body.
   kj::Promise<std::size_t> read_content(void* buffer, std::size_t least, std::size_t most) override {
     return continue_read(static_cast<char*>(buffer), least, most, 0);
@@ -62,6 +66,7 @@ class Http1Request final : public HttpRequest {
   std::string_view unread_;  // of `complete_body`
   kj::Own<kj::PromiseFulfiller<void>> reader_;
 
+  bool is_http_1_0_ = false;
   bool is_last_ = false;
   bool is_reading_body_ = false;
 };

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 #include "base/text.h"
+#include "net/http_date.h"
 #include "tls/sha256.h"
 
 namespace holdfast::rpc::http {
@@ -24,7 +25,8 @@ std::string websocket_accept_value(std::string_view key) {
 
 void Http1Response::start_head(unsigned status, kj::StringPtr reason) {
   KJ_REQUIRE(!std::exchange(has_started_, true), "a request has only one response");
-  stream_.write_now({"HTTP/1.1 ", std::to_string(status), " ", characters_of(reason), "\r\n"});
+  stream_.write_now({"HTTP/1.1 ", std::to_string(status), " ", characters_of(reason),
+                     "\r\nDate: ", net::http_date(), "\r\n"});
 }
 
 void Http1Response::end_head(const kj::HttpHeaders& headers) {
@@ -47,7 +49,7 @@ kj::Own<kj::AsyncOutputStream> Http1Response::send(unsigned status, kj::StringPt
       if (has_body_ || *bytes > 0) stream_.write_now({"Content-Length: ", std::to_string(*bytes), "\r\n"});
     } else {
       remaining_bytes_.reset();
-      stream_.write_now({"Transfer-Encoding: chunked\r\n"});
+      if (!request_.is_http_1_0()) stream_.write_now({"Transfer-Encoding: chunked\r\n"});
     }
   }
   end_head(headers);
@@ -76,9 +78,11 @@ kj::Promise<void> Http1Response::write(kj::ArrayPtr<const kj::ArrayPtr<const kj:
   if (remaining_bytes_) {
     KJ_REQUIRE(bytes <= *remaining_bytes_, "the response is longer than its Content-Length");
     *remaining_bytes_ -= bytes;
-    stream_.write_between("", pieces, "");
-  } else {
+  }
+  if (is_chunked()) {
     stream_.write_between(hex(bytes) + "\r\n", pieces, "\r\n");
+  } else {
+    stream_.write_between("", pieces, "");
   }
   // After the last byte, the handler can free its copy of the response. The connection waits for the client.
   if (stream_.has_room() || remaining_bytes_ == 0) return kj::READY_NOW;
@@ -90,7 +94,7 @@ bool Http1Response::finish() {
   if (has_body_) {
     // A truncated body must not look complete.
     if (is_writing_ || remaining_bytes_ > 0) return false;
-    if (is_streaming()) stream_.write_now({"0\r\n\r\n"});
+    if (is_chunked()) stream_.write_now({"0\r\n\r\n"});
   }
   return !is_last_;
 }

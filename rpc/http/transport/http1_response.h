@@ -9,7 +9,8 @@
 
 namespace holdfast::rpc::http {
 
-/// Writes an HTTP/1.1 response into the output buffer of a connection. Outlives the handler's promise.
+/// Writes an HTTP/1.1 response into the output buffer of a connection. A body without a length is chunked,
+/// except for an HTTP/1.0 client, whose body ends with the connection. Outlives the handler's promise.
 class Http1Response final : public Response, private kj::AsyncOutputStream {
  public:
   Http1Response(IoStream& stream, const Http1Request& request, const Service& service)
@@ -31,6 +32,7 @@ class Http1Response final : public Response, private kj::AsyncOutputStream {
   kj::Own<kj::WebSocket> acceptWebSocket(const kj::HttpHeaders& headers) override;
 
  private:
+  bool is_chunked() const { return is_streaming() && !request_.is_http_1_0(); }
   void start_head(unsigned status, kj::StringPtr reason);
   void end_head(const kj::HttpHeaders& headers);
 
@@ -41,7 +43,7 @@ class Http1Response final : public Response, private kj::AsyncOutputStream {
   IoStream& stream_;
   const Http1Request& request_;
   const Service& service_;
-  std::optional<std::uint64_t> remaining_bytes_ = 0;  // unset for a chunked body
+  std::optional<std::uint64_t> remaining_bytes_ = 0;  // unset for a body without a length
   bool has_started_ = false;
   bool has_body_ = false;
   bool is_last_ = false;

@@ -10,6 +10,7 @@
 
 #include "base/letter_case.h"
 #include "base/limits.h"
+#include "net/http_date.h"
 #include "rpc/http/transport/url.h"
 
 namespace holdfast::rpc::http {
@@ -216,7 +217,8 @@ kj::Own<kj::AsyncOutputStream> Http2Request::send(unsigned status, kj::StringPtr
                                                   const kj::HttpHeaders& response_headers,
                                                   kj::Maybe<std::uint64_t> length) {
   KJ_REQUIRE(!std::exchange(has_answered_, true), "a request has one answer");
-  std::vector<std::pair<std::string, std::string>> texts{{":status", std::to_string(status)}};
+  std::vector<std::pair<std::string, std::string>> texts{{":status", std::to_string(status)},
+                                                         {"date", std::string(net::http_date())}};
   response_headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
     texts.emplace_back(lower_case(name.cStr()), std::string(value.begin(), value.size()));
   });

@@ -3,10 +3,39 @@
 #include <algorithm>
 #include <charconv>
 #include <limits>
+#include <string>
 #include <utility>
 #include "base/text.h"
 
 namespace holdfast::rpc::http {
+
+namespace {
+
+bool is_space_or_tab(char letter) { return letter == ' ' || letter == '\t'; }
+
+/// `line` is not empty, and has no line ending.
+Result<void> check_header_line(std::string_view line, bool& has_host) {
+  if (is_space_or_tab(line.front()))
+    return fail(Errc::kInvalidArgument,
+                "a header line starts with whitespace; write each header on one line");
+  const std::size_t colon = line.find(':');
+  if (colon == 0 || colon == std::string_view::npos) return {};  // KJ rejects these lines
+  if (is_space_or_tab(line[colon - 1]))
+    return fail(Errc::kInvalidArgument, "a header has whitespace before its colon; remove the whitespace");
+  const auto is_named = [&](std::string_view name) {
+    return colon == name.size() && equals_ignoring_case(line.substr(0, colon), name);
+  };
+  if (is_named("Host") && std::exchange(has_host, true))
+    return fail(Errc::kInvalidArgument, "the request has two Host headers; send only one");
+  // KJ treats an empty header as missing.
+  if ((is_named("Content-Length") || is_named("Transfer-Encoding")) &&
+      trimmed(line.substr(colon + 1)).empty())
+    return fail(Errc::kInvalidArgument,
+                std::string(line.substr(0, colon)) + " is empty; set it or remove it");
+  return {};
+}
+
+}  // namespace
 
 std::size_t HeadScanner::scan(std::string_view input) {
   for (std::size_t end = input.find('\n', scanned_bytes_); end != std::string_view::npos;
@@ -19,6 +48,22 @@ std::size_t HeadScanner::scan(std::string_view input) {
   }
   scanned_bytes_ = input.size();
   return 0;
+}
+
+Result<void> check_head(std::string_view head) {
+  if (head.find('\0') != std::string_view::npos)
+    return fail(Errc::kInvalidArgument, "the request line or a header contains a NUL byte");
+  bool has_host = false;
+  for (bool is_header = false; !head.empty(); is_header = true) {
+    std::string_view line = head.substr(0, head.find('\n'));
+    head.remove_prefix(std::min(head.size(), line.size() + 1));
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (line.find('\r') != std::string_view::npos)
+      return fail(Errc::kInvalidArgument, "the request has a CR without an LF; end each line with CRLF");
+    if (!is_header || line.empty()) continue;
+    if (Result<void> valid = check_header_line(line, has_host); !valid) return valid;
+  }
+  return {};
 }
 
 std::string_view request_target(std::string_view head) {
@@ -36,8 +81,7 @@ Result<BodyFraming> BodyFraming::from_headers(std::optional<std::string_view> co
   }
   BodyFraming body;
   if (content_length) {
-    std::string_view digits = trimmed(*content_length);
-    if (digits.starts_with('+')) digits.remove_prefix(1);
+    const std::string_view digits = trimmed(*content_length);
     const auto [end, error] = std::from_chars(digits.begin(), digits.end(), body.content_bytes_);
     if (error == std::errc::invalid_argument || end != digits.end()) {
       return fail(Errc::kInvalidArgument, "Content-Length must be one decimal number");
@@ -46,7 +90,7 @@ Result<BodyFraming> BodyFraming::from_headers(std::optional<std::string_view> co
     if (error == std::errc::result_out_of_range)
       body.content_bytes_ = std::numeric_limits<std::uint64_t>::max();
     if (body.content_bytes_ > 0) body.state_ = State::kContent;
-  } else if (transfer_encoding && !equals_ignoring_case(trimmed(*transfer_encoding), "identity")) {
+  } else if (transfer_encoding) {
     if (!equals_ignoring_case(trimmed(*transfer_encoding), "chunked")) {
       return fail(Errc::kInvalidArgument, "the only supported Transfer-Encoding is chunked");
     }
@@ -71,7 +115,8 @@ std::string_view BodyFraming::take(std::string_view& input, std::size_t max_byte
 
 BodyFraming::State BodyFraming::read_framing(char byte) {
   const bool has_carriage_return = std::exchange(is_after_carriage_return_, byte == '\r');
-  if (byte == '\n') return end_line();
+  // Proxies disagree about whether an LF alone ends a line here, unlike in the head.
+  if (byte == '\n') return has_carriage_return ? end_line() : State::kMalformed;
   if (has_carriage_return || (state_ == State::kChunkEnd && byte != '\r')) return State::kMalformed;
   if (byte == '\r' || state_ == State::kExtension) return state_;
   if (state_ == State::kTrailerStart || state_ == State::kTrailer) return State::kTrailer;
@@ -79,7 +124,9 @@ BodyFraming::State BodyFraming::read_framing(char byte) {
 }
 
 BodyFraming::State BodyFraming::read_size(char byte) {
-  if (state_ == State::kChunkSize && (byte == ';' || byte == ' ' || byte == '\t')) return State::kExtension;
+  if (state_ != State::kChunkStart && byte == ';') return State::kExtension;
+  if (state_ != State::kChunkStart && is_space_or_tab(byte)) return State::kAfterSize;
+  if (state_ == State::kAfterSize) return State::kMalformed;
   unsigned digit = 0;
   if (std::from_chars(&byte, &byte + 1, digit, 16).ec != std::errc()) return State::kMalformed;
   if (content_bytes_ > std::numeric_limits<std::uint64_t>::max() / 16) return State::kMalformed;
@@ -90,6 +137,7 @@ BodyFraming::State BodyFraming::read_size(char byte) {
 BodyFraming::State BodyFraming::end_line() const {
   switch (state_) {
     case State::kExtension:
+    case State::kAfterSize:
     case State::kChunkSize:
       return content_bytes_ > 0 ? State::kContent : State::kTrailerStart;
     case State::kChunkEnd:

@@ -22,6 +22,10 @@ class HeadScanner {
   std::size_t scanned_bytes_ = 0;
 };
 
+/// Rejects what KJ tolerates in a complete head, but a proxy may have read differently. Ref: RFC
+/// 9112, 2.2, 3.2 and 5 Errors: kInvalidArgument.
+Result<void> check_head(std::string_view head);
+
 /// "/path" of "GET /path HTTP/1.1". Also accepts an incomplete or malformed head.
 std::string_view request_target(std::string_view head);
 
@@ -47,11 +51,13 @@ class BodyFraming {
   }
 
  private:
-  // A chunk:        kChunkStart -> kChunkSize -> [kExtension] -> kContent -> kChunkEnd -> kChunkStart
-  // The last chunk: kChunkStart -> kChunkSize -> [kExtension] -> kTrailerStart <-> kTrailer
+  // A size line:    kChunkStart -> kChunkSize -> [kAfterSize] -> [kExtension]
+  // A chunk:        size line -> kContent -> kChunkEnd -> kChunkStart
+  // The last chunk: size line -> kTrailerStart <-> kTrailer
   enum class State : std::uint8_t {
     kChunkStart,
     kChunkSize,
+    kAfterSize,
     kExtension,
     kContent,
     kChunkEnd,

@@ -62,7 +62,8 @@ kj::Promise<void> send_answer(Response& response, unsigned status, kj::StringPtr
 }
 
 kj::Own<kj::AsyncOutputStream> start_stream(Channel& channel, Response& response, kj::HttpHeaders headers) {
-  headers.add("Cache-Control", "no-store");
+  // A proxy that compresses a stream holds back the events.
+  headers.add("Cache-Control", "no-store, no-transform");
   // Without this header, nginx holds back the events until its buffer is full.
   headers.add("X-Accel-Buffering", "no");
   channel.start_waiting();

@@ -20,7 +20,8 @@ kj::Promise<void> send_answer(Response& response, unsigned status, kj::StringPtr
                               std::string body);
 
 /// Sends status 200 and the headers of a response that has no predetermined end, and marks the request as
-/// waiting. Adds headers that disable caching and buffering in proxies. Returns: the response body.
+/// waiting. Adds headers that disable caching, compression and buffering in proxies. Returns: the response
+/// body.
 kj::Own<kj::AsyncOutputStream> start_stream(Channel& channel, Response& response, kj::HttpHeaders headers);
 
 }  // namespace holdfast::rpc::http

@@ -31,7 +31,13 @@ TEST_CASE("a chunked body is decoded in the same way wherever the input is split
       {"5\r\n\r\nabc\r\nA\r\n0123456789\r\n0\r\n\r\nGET", "\r\nabc0123456789|GET"},
       {"2 ;a=b;c\r\nab\r\n0;d\r\n\r\nGET", "ab|GET"},
       {"1\r\na\r\n0\r\nA: 1\r\nB: 2\r\n\r\nGET", "a|GET"},
-      {"1\na\n0\n\nGET", "a|GET"},
+      {"1 \r\na\r\n0\r\n\r\n", "a|"},
+      {"1\na\r\n0\r\n\r\n", "malformed"},
+      {"1\r\na\n0\r\n\r\n", "malformed"},
+      {"0\r\n\nGET", "malformed"},
+      {"1 1\r\na\r\n0\r\n\r\n", "malformed"},
+      {" 1\r\na\r\n0\r\n\r\n", "malformed"},
+      {"0x1\r\na\r\n0\r\n\r\n", "malformed"},
       {"00000000000000000001\r\na\r\n0\r\n\r\n", "a|"},
       {"1\r\na\r\n0\r\n", "incomplete"},
       {"zz\r\n", "malformed"},
@@ -39,7 +45,7 @@ TEST_CASE("a chunked body is decoded in the same way wherever the input is split
       {"-1\r\n", "malformed"},
       {"1\r0\r\n", "malformed"},
       {"1\r\nab\r\n0\r\n\r\n", "malformed"},
-      {"1;a\nb\r\n0\r\n\r\n", "b|"},
+      {"1;a\nb\r\n0\r\n\r\n", "malformed"},
       {"10000000000000001\r\na\r\n0\r\n\r\n", "malformed"},
   };
   const auto chunked = BodyFraming::from_headers({}, "Chunked ");
@@ -55,10 +61,11 @@ TEST_CASE("the headers must define exactly one length of the body") {
   CHECK(decode_body(BodyFraming::from_headers({}, {}).value(), "GET", 1) == "|GET");
   CHECK(decode_body(BodyFraming::from_headers("4 ", {}).value(), "\r\n\r\nGET", 5) == "\r\n\r\n|GET");
   CHECK(decode_body(BodyFraming::from_headers("18446744073709551617", {}).value(), "ab", 1) == "incomplete");
-  for (const char* length : {"", "a", "-1", "2, 2", "0x2", "1 1"})
+  for (const char* length : {"", "a", "-1", "+1", "2, 2", "0x2", "1 1"})
     CHECK(!BodyFraming::from_headers(length, {}));
   CHECK(!BodyFraming::from_headers("2", "chunked"));
   CHECK(!BodyFraming::from_headers({}, "gzip, chunked"));
+  CHECK(!BodyFraming::from_headers({}, "identity"));
 }
 
 TEST_CASE("the end of a head is found as soon as it arrives") {
