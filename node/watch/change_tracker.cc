@@ -187,6 +187,9 @@ void ChangeTracker::on_events(const std::vector<state::Event>& events) {
       if (catalog_subscriptions_ > 0 && !instance->is_of_catalog) wake_catalog(*instance, revision);
     } else if (const auto* const edit = std::get_if<catalog::Change>(&event)) {
       wake(Subject::Kind::kCatalog, edit->topic, revision);
+      // The view of all checks also contains the services, including those without checks.
+      if (edit->topic == catalog::topic_key(catalog::Topic::kServiceNames))
+        wake(Subject::Kind::kCatalog, catalog::topic_key(catalog::Topic::kChecks), revision);
     } else {
       const auto& claim = std::get<lock::Change>(event);
       record(Subject::Kind::kLocks, claim.lock, revision);

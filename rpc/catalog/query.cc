@@ -80,6 +80,10 @@ Revision index_of(const QueryCatalog& query, node::Node& node) {
   if (!start) return estimated_index(query, node);
   if (query.kind == kService) return std::max(start, service_index(query.name, machine));
   if (query.kind == kNode || query.kind == kAgent) return std::max(start, node_index(query, machine));
+  // This view also contains the services, and the removal of a service without checks changes no check.
+  if (query.kind == kChecks)
+    return std::max(
+        {start, machine.catalog().index(Topic::kChecks), machine.catalog().index(Topic::kServiceNames)});
   return std::max(start, machine.catalog().index(static_cast<Topic>(query.topic().front())));
 }
 

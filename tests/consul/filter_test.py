@@ -2,6 +2,7 @@
 import json
 import random
 import re
+import time
 import unittest
 
 from cluster import PATIENCE
@@ -242,6 +243,33 @@ class Filters(ClusterTest):
         self.api.register("queue", ID="new", Port=2)
         for name, query in waiting.items():
             self.assertEqual(query.result(PATIENCE), [name])
+
+    def test_every_change_of_a_filtered_list_raises_its_index(self) -> None:
+        def register(rack: str, tag: str, **more: object) -> None:
+            self.api.write("catalog/register", {"Node": "shelf", "Address": "127.0.0.3", "NodeMeta": {"rack": rack},
+                                                "Service": {"Service": "box", "Tags": [tag]}, **more})
+
+        def deregister(**what: str) -> None:
+            self.api.write("catalog/deregister", {"Node": "shelf", **what})
+
+        paths = [f"{path}?node-meta=rack:a" for path in ("catalog/services", "catalog/nodes", "health/state/any", "health/service/box")]
+        paths += [f"{path}?filter=x+in+ServiceTags" for path in
+                  ("catalog/services", "catalog/service/box", "health/state/any", "health/checks/box", "health/node/shelf")]
+        paths += ["catalog/node/shelf?filter=x+in+Tags", "catalog/nodes?filter=Meta.rack==a", "health/service/box?filter=x+in+Service.Tags"]
+        changes = [lambda: register("a", "x"), lambda: register("a", "y"), lambda: register("a", "x"), lambda: register("b", "x"),
+                   lambda: register("a", "x"), lambda: deregister(ServiceID="box"),
+                   lambda: register("a", "x", Check={"Name": "lid", "ServiceID": "box"}), lambda: register("b", "y"),
+                   lambda: register("a", "x"), lambda: deregister(CheckID="lid"), deregister]
+        for step, change in enumerate(changes):
+            before = [self.api.get(path) for path in paths]
+            queries = [in_background(self.api.get, path, index=old.index, wait="60s") for path, old in zip(paths, before)]
+            time.sleep(0.05)  # Lets the queries start to wait.
+            change()
+            for path, old, query in zip(paths, before, queries):
+                if self.api.get(path).body != old.body:
+                    self.assertGreater(query.result(PATIENCE).index, old.index, (step, path))
+            # A stale list would not differ from the earlier one.
+            self.assertEqual("box" in self.api.read("catalog/services?filter=ServiceName==box"), bool(self.api.ids("box")), step)
 
     def test_a_filter_beyond_a_limit_is_rejected_even_if_the_list_is_empty(self):
         for text, message in [("Service.ID == " + "a" * 16384, "16384 bytes"),
