@@ -1,3 +1,4 @@
+#include "base/instance_address.h"
 #include "base/text.h"
 #include "rpc/consul/check_definition.h"
 #include "rpc/consul/endpoints.h"
@@ -94,6 +95,25 @@ catalog::Check read_catalog_check(const Fields& fields) {
                     .timeout = span("Timeout")}};
 }
 
+/// Completes a registration with SkipNodeUpdate whose node is not stored in the catalog.
+Sent register_with_new_node(Exchange& exchange, const catalog::Register& given) {
+  return exchange.call(
+      QueryCatalog{.kind = QueryCatalog::Kind::kNode, .name = given.node.name, .serializable = true},
+      [&exchange, given](const Answer& answer) {
+        catalog::Register registration = given;
+        catalog::Node& node = registration.node;
+        // The nodes of members and of the registry's other instances are listed without being stored.
+        if (const auto& listed = std::get<CatalogAnswer>(answer).view->nodes; !listed.empty())
+          node = {.name = given.node.name, .address = listed.front()->node->address, .is_permanent = true};
+        // Consul leaves the address empty. Here, DNS and the SDKs need an address for every instance.
+        if (node.address.empty() && !given.service.empty() &&
+            is_valid_instance_address(given.service.front().address))
+          node.address = given.service.front().address;
+        if (node.address.empty()) node.address = exchange.agent_node().address;
+        return exchange.change_catalog(std::move(registration), true);
+      });
+}
+
 }  // namespace
 
 Sent register_service(Exchange& exchange) {
@@ -177,13 +197,13 @@ Sent register_in_catalog(Exchange& exchange) {
   // A node without an address is left as it is. The complete registration is needed only if the node is new.
   catalog::Register without_node = registration;
   without_node.node = {registration.node.name};
-  return exchange.try_call(
-      state::ChangeCatalog{std::move(without_node)}, [&exchange, registration](const Result<Answer>& answer) {
-        if (answer) return exchange.send_json("true");
-        if (answer.error().code != Errc::kInstanceNotFound || registration.node.address.empty())
-          return exchange.send_error(answer.error());
-        return exchange.change_catalog(registration, true);
-      });
+  return exchange.try_call(state::ChangeCatalog{std::move(without_node)},
+                           [&exchange, registration](const Result<Answer>& answer) {
+                             if (answer) return exchange.send_json("true");
+                             if (answer.error().code != Errc::kInstanceNotFound)
+                               return exchange.send_error(answer.error());
+                             return register_with_new_node(exchange, registration);
+                           });
 }
 
 Sent deregister_from_catalog(Exchange& exchange) {

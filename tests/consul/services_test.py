@@ -4,7 +4,7 @@ import uuid
 
 from cluster import eventually
 from consul_api import Target
-from contract import Contract, holdfast_only
+from contract import AGAINST_CONSUL, Contract, holdfast_only
 
 TTL = {"TTL": "10m"}
 PASSING = {"TTL": "10m", "Status": "passing"}
@@ -67,6 +67,15 @@ class Services(WithServices):
         entry, = self.api.instances(self.name)
         self.assert_fields(entry["Node"], Address="127.0.0.3", Meta={"a": "b"})
         self.assert_fields(entry["Checks"][0]["Definition"], **definition)
+
+    def test_skipping_the_node_needs_no_address_even_if_the_node_is_new(self) -> None:
+        for node, fields in ((self.name, {"Address": "127.0.0.4"}), (self.name + "-b", {})):
+            service = {"Service": self.name, **fields}
+            self.assertIs(self.api.write("catalog/register", {"Node": node, "SkipNodeUpdate": True, "Service": service}), True)
+        entries = self.api.read(f"catalog/service/{self.name}")
+        addresses = ["", ""] if AGAINST_CONSUL else ["127.0.0.4", "127.0.0.1"]
+        self.assertEqual(sorted((entry["Node"], entry["Address"], entry["ServiceAddress"]) for entry in entries),
+                         [(self.name, addresses[0], "127.0.0.4"), (self.name + "-b", addresses[1], "")])
 
     def test_invalid_registrations_are_rejected(self):
         self.assert_error(self.api.put("agent/service/register", {"Port": 1}), 400, "Missing service name")

@@ -134,6 +134,13 @@ class Nodes(ClusterTest):
         host.write(f"session/destroy/{session}")
         self.assertNotIn("127.0.0.4", self.node_addresses())
 
+    def test_skipping_the_node_keeps_the_address_of_a_node_that_is_only_listed(self) -> None:
+        self.cluster.ok("register", "native", "--address", "127.0.0.7:25", "--id", "n", "--no-lease")
+        self.addCleanup(self.cluster.ok, "deregister", "native", "n")
+        self.api.write("catalog/register", {"Node": "127-0-0-7", "SkipNodeUpdate": True, "Service": {"Service": "guest"}})
+        self.addCleanup(self.api.write, "catalog/deregister", {"Node": "127-0-0-7"})
+        self.assertEqual([entry["Address"] for entry in self.api.read("catalog/service/guest")], ["127.0.0.7"])
+
     def test_a_local_client_is_on_the_node_of_the_member(self):
         self.assertEqual(self.api.node_name(), "n1")
         self.assertEqual(self.api.read("catalog/node/n1")["Node"]["Address"], "127.0.0.1")
