@@ -33,7 +33,8 @@ function(holdfast_pkg_config_library name module)
   target_link_libraries(holdfast_${name} INTERFACE ${HOLDFAST_${name}_LINK_LIBRARIES} Threads::Threads)
 endfunction()
 
-holdfast_pkg_config_library(yaml yaml-0.1) # holdfast import
+holdfast_pkg_config_library(nghttp2 libnghttp2) # HTTP/2 in the server, and holdfast etcd
+holdfast_pkg_config_library(yaml yaml-0.1) # holdfast import, holdfastd etcd
 
 if(NOT HOLDFAST_SERVER)
   set(unused ${HOLDFAST_CONSOLE_WORK_DIR}) # the presets set it, and CMake would warn about it
@@ -45,13 +46,14 @@ find_program(HOLDFAST_PROTOC protoc REQUIRED)
 
 set(HOLDFAST_MISSING_LIBRARY_HINT " To build without the server, use -DHOLDFAST_SERVER=OFF.")
 holdfast_pkg_config_library(argon2 libargon2) # password hashes
+holdfast_pkg_config_library(crypt libxcrypt) # password hashes from etcd
 holdfast_pkg_config_library(curl libcurl) # health checks
 holdfast_pkg_config_library(ldns ldns) # DNS messages
-holdfast_pkg_config_library(nghttp2 libnghttp2)
 holdfast_pkg_config_library(prometheus prometheus-cpp-core)
 holdfast_pkg_config_library(protobuf protobuf) # etcd's protocol
 holdfast_pkg_config_library(re2 re2) # Consul's filters
 holdfast_pkg_config_library(simdjson simdjson) # the requests of /v1/
+holdfast_pkg_config_library(zlib zlib) # the lists of Consul's API
 
 # Nearly every call of an asynchronous library is an allocation: see docs/reference/performance.md. Linking it replaces malloc.
 add_library(holdfast_allocator INTERFACE)

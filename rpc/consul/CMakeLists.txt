@@ -1,1 +1,1 @@
-holdfast_module(rpc_consul PRECOMPILED calls LINK holdfast_rpc_http holdfast_re2)
+holdfast_module(rpc_consul PRECOMPILED calls LINK holdfast_rpc_http holdfast_re2 holdfast_zlib)

@@ -7,6 +7,7 @@
 #include "base/letter_case.h"
 #include "base/text.h"
 #include "rpc/capnp/api_call.h"
+#include "rpc/consul/gzip.h"
 #include "rpc/forwarded_for.h"
 #include "rpc/http/json_text.h"
 #include "rpc/http/transport/headers.h"
@@ -273,9 +274,13 @@ std::string Exchange::encoding_name() const {
 }
 
 Sent Exchange::send_listing(Listing listing) {
-  return http::send_large_response(
-      client_, response_, headers("application/json"),
-      listing_body(client_, std::move(view_), encoding_name(), std::move(listing)));
+  const auto codings = http::find_header(request_.headers, "Accept-Encoding");
+  ListingBody list = listing_body(client_, std::move(view_), encoding_name(), std::move(listing),
+                                  codings && accepts_gzip(*codings));
+  kj::HttpHeaders list_headers = headers("application/json");
+  list_headers.add("Vary", "Accept-Encoding");
+  if (list.is_gzip) list_headers.add("Content-Encoding", "gzip");
+  return http::send_large_response(client_, response_, kj::mv(list_headers), std::move(list.body));
 }
 
 }  // namespace holdfast::rpc::consul

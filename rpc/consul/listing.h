@@ -22,12 +22,18 @@ struct Listing {
   bool is_stateful = false;  ///< write() must see every position, so no other response can continue the text
 };
 
-/// The response body for a listing. `name` must identify the listing among those of the view.
+struct ListingBody {
+  http::LargeBody body;
+  bool is_gzip = false;
+};
+
+/// The response body for a listing, which is compressed if `allows_gzip` and the text is not short. `name`
+/// must identify the listing among those of the view.
 ///
-/// Responses with the same view and name share the text, so it is encoded once. The shared texts of a member
-/// have a memory limit. Beyond the limit, each response encodes the rest itself and keeps only the current
-/// slice.
-http::LargeBody listing_body(http::Client& client, catalog::Shared<CatalogView> view, const std::string& name,
-                             Listing listing);
+/// Responses with the same view and name share the text, so it is encoded and compressed once. The shared
+/// texts of a member have a memory limit. Beyond the limit, each response encodes the rest itself and keeps
+/// only the current slice.
+ListingBody listing_body(http::Client& client, catalog::Shared<CatalogView> view, const std::string& name,
+                         Listing listing, bool allows_gzip);
 
 }  // namespace holdfast::rpc::consul

@@ -42,6 +42,7 @@ EDGES = {
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/sizes.h",
             "base/text.h", "base/json_string.h", "base/letter_case.h", "base/sync_directory.h", "config/rule.h", "config/rule_table.h",
             "storage/backup/backup_directory.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
+    "cli/etcd": {"holdfast", "base/endpoint.h", "base/text.h", "tls/credentials.h", "tls/session.h"},
     "examples": {"holdfast"},
 }
 # What a folder may name of its own module, if not all of it.
@@ -61,19 +62,21 @@ THIRD_PARTY = {
     "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "rpc/consul", "client", "server", "state", "bench"},
     "capnp/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "storage"},
     "argon2.h": {"server"},
+    "crypt.h": {"server/import"},
     "spdlog/": {"server"},
     "toml++/": {"server", "cli"},
     "yaml.h": {"cli"},
     "CLI/": {"server", "cli", "examples", "bench"},
-    "nlohmann/": {"config", "rpc/http", "rpc/consul", "cli", "examples", "bench"},
-    "nghttp2/": {"net/http2", "bench"},
-    "google/": {"rpc/etcd", "rpc/http"},
+    "nlohmann/": {"config", "server/import", "rpc/http", "rpc/consul", "cli", "examples", "bench"},
+    "nghttp2/": {"net/http2", "cli/etcd", "bench"},
+    "google/": {"rpc/etcd", "rpc/http", "server/import"},
     "simdjson.h": {"rpc/http"},
     "prometheus/": {"rpc/http"},
     "ldns/": {"rpc/dns", "server"},
     "curl/": {"server/probes"},
     "re2/": {"rpc/consul/filter"},
-    "openssl/": {"tls"},
+    "zlib.h": {"rpc/consul"},
+    "openssl/": {"tls", "cli/etcd"},
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'
 # Pattern, why, and the folders where it is at home.
