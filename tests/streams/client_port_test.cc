@@ -104,7 +104,10 @@ std::vector<std::string> http1_responses(const std::string& bytes) {
     const std::size_t length = std::stoul(bytes.substr(bytes.find(kLength, begin) + kLength.size(), 10));
     const std::size_t end = head_end + 4 + length;
     if (end > bytes.size()) return responses;
-    responses.push_back(bytes.substr(begin, end - begin));
+    std::string& response = responses.emplace_back(bytes.substr(begin, end - begin));
+    // The date differs between two runs of a conversation.
+    const std::size_t date = response.find("Date: ");
+    response.erase(date, response.find('\n', date) + 1 - date);
     begin = end;
   }
 }
