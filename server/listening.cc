@@ -51,6 +51,7 @@ Result<void> refuse(const Given& one, const Given& other) {
 Result<void> check_addresses(const Options& options) {
   std::vector<Given> all;
   for (const Endpoint& endpoint : options.listen) all.push_back({"--listen", &endpoint});
+  for (const Endpoint& endpoint : options.plaintext_listen) all.push_back({"--plaintext-listen", &endpoint});
   for (const Endpoint& endpoint : options.pages_listen) all.push_back({"--pages-listen", &endpoint});
   for (const Endpoint& endpoint : options.dns.listen) all.push_back({"--dns-listen", &endpoint});
   all.push_back({"--peer-listen", &options.peer_listen});

@@ -5,14 +5,17 @@
 #include <asio/signal_set.hpp>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 
+#include "base/text.h"
 #include "net/event_loop.h"
 #include "rpc/http/console.h"
 #include "server/audit_file.h"
 #include "server/certificate_watch.h"
 #include "server/dev_member.h"
 #include "server/encryption.h"
+#include "server/etcd/etcd_mode.h"
 #include "server/logging.h"
 #include "server/options/options.h"
 #include "server/out_of_memory.h"
@@ -27,6 +30,24 @@ namespace {
 std::optional<std::string> environment_variable(const std::string& name) {
   const char* value = std::getenv(name.c_str());
   return value ? std::optional<std::string>(value) : std::nullopt;
+}
+
+etcd_mode::Variables all_variables() {
+  etcd_mode::Variables variables;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    if (const std::size_t equals = text.find('='); equals != std::string_view::npos)
+      variables.emplace(text.substr(0, equals), text.substr(equals + 1));
+  }
+  return variables;
+}
+
+void log_ignored_settings(const Parsed& parsed, LogSink& logging) {
+  if (parsed.ignored_settings.empty()) return;
+  logging.write(LogLevel::kWarn, "etcd_settings_ignored",
+                {{"settings", joined(parsed.ignored_settings, ", ")},
+                 {"explanation", parsed.is_etcd_mode ? "these settings have no effect on this member"
+                                                     : "only \"holdfastd etcd\" reads etcd's variables"}});
 }
 
 /// One line on stderr, for people or for what collects the log.
@@ -139,6 +160,7 @@ int serve(const Parsed& parsed, Logging& logging) {
   exit_when_out_of_memory(parsed.options.log_format);
   Logging logging(parsed.options.log_level, parsed.options.log_format);
   const LibraryLog library_log(logging);
+  log_ignored_settings(parsed, logging);
   return serve(parsed, logging);
 }
 
@@ -156,13 +178,19 @@ int parse_and_run(int count, char** arguments) {
   // A write to a closed pipe, or beyond the largest file this user may have, is to fail like any other.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);
-  const std::vector<std::string> words(arguments + 1, arguments + count);
-  const auto parsed = parse_options(words, environment_variable);
+  std::vector<std::string> words(arguments + 1, arguments + count);
+  const bool has_etcd_word = !words.empty() && words.front() == "etcd";
+  if (has_etcd_word) words.erase(words.begin());
+  auto parsed = has_etcd_word || std::filesystem::path(arguments[0]).filename() == "etcd"
+                    ? etcd_mode::parse(words, all_variables())
+                    : parse_options(words, environment_variable);
   if (!parsed) return complain(parsed.error(), kWrongOptions, find_log_format(words, environment_variable));
   if (!parsed->print.empty()) {
     std::cout << parsed->print;
     return kStopped;
   }
+  if (!parsed->is_etcd_mode && !parsed->is_dev)
+    parsed->ignored_settings = etcd_mode::server_variables(all_variables());
   return parsed->is_dev ? run_dev_member(*parsed) : run(*parsed);
 }
 

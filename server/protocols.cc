@@ -100,7 +100,7 @@ std::unique_ptr<net::ServedConnection> Protocols::serve_http2(
 }
 
 std::shared_ptr<const rpc::Caller> Protocols::admit(const net::Socket& socket) {
-  tls::Holder holder = socket.certificate_holder();
+  tls::Holder holder = ignores_certificate_users_ ? tls::Holder() : socket.certificate_holder();
   // ClientConnections lets the socket count its bytes in the connection's record.
   return api_server_.protocols().admit(
       {.address = socket.remote().to_string(),

@@ -56,6 +56,9 @@ class Protocols {
   /// Requires: no connection has been served yet.
   void set_cors(const std::vector<std::string>& origins);
 
+  /// From now on, a client's certificate authenticates no user.
+  void ignore_certificate_users() { ignores_certificate_users_ = true; }
+
   /// `closed` runs once, when the connection is over; the owner then destroys it later.
   std::unique_ptr<net::ServedConnection> serve(net::Protocol spoken, net::Socket socket,
                                                Callback<void()> closed);
@@ -77,6 +80,7 @@ class Protocols {
   const std::vector<std::string> host_names_;
   const std::vector<std::string> proxy_names_;
   const rpc::http::Console* console_ = nullptr;
+  bool ignores_certificate_users_ = false;
   std::optional<std::vector<std::string>> cors_origins_;  // nullopt: any origin
 };
 

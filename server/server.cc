@@ -17,6 +17,7 @@
 #include "server/probes/probe_runner.h"
 #include "server/scheduled_backups.h"
 #include "server/start/identity.h"
+#include "server/start/join_peers.h"
 #include "server/start/open_ports.h"
 #include "server/start/startup.h"
 #include "server/start/user_options.h"
@@ -120,6 +121,13 @@ Result<void> Server::take_client_ports() {
   if (!listeners) return blame("--listen", listeners.error());
   listeners_ = *std::move(listeners);
   client_endpoint_ = options_.advertise.value_or(reachable_address(addresses_of(listeners_))).to_string();
+
+  net::Listener::Options without_tls = to_clients_;  // shares the limit of connections
+  without_tls.encryption = {};
+  auto plaintext = listen_on(options_.plaintext_listen, loop_, without_tls,
+                             [this](net::Socket socket) { accept(std::move(socket)); });
+  if (!plaintext) return blame("--plaintext-listen", plaintext.error());
+  for (auto& listener : *plaintext) listeners_.push_back(std::move(listener));
 
   net::Listener::Options to_page_readers;
   to_page_readers.logging = &logging_;
@@ -262,6 +270,7 @@ void Server::make_api_server() {
   if (options_.advertise) host_names.push_back(options_.advertise->host);
   protocols_ = std::make_unique<Protocols>(loop_, *api_server_, std::move(host_names), options_.allow_host);
   protocols_->set_cors(options_.cors);
+  if (options_.client_tls.ignores_users) protocols_->ignore_certificate_users();
 }
 
 void Server::start_probes() {
@@ -324,7 +333,8 @@ void Server::start() {
     logging_.write(LogLevel::kInfo, "serving_pages",
                    {{"name", name()}, {"listen", to_text(addresses_of(page_listeners_))}});
   }
-  warn_of_open_ports(name(), addresses_of(listeners_), transport_->endpoint(), encryption_, logging_);
+  warn_of_open_ports(name(), addresses_of(listeners_), transport_->endpoint(), encryption_, logging_,
+                     options_.plaintext_listen.size());
   started_ = true;
   disk_.space->tell([this](const node::Space& space) { node_->space_changed(space); });
   disk_.log->start();
@@ -395,6 +405,7 @@ peer::Events Server::peer_events() {
   };
   events.proven_copy = [this](const std::string& peer) { exit_as_copy(peer); };
   events.inquired = [this](const node::MemberReport& inquiry, Callback<void(node::MemberReport)> respond) {
+    name_awaited_member(*node_, disk_.identity.cluster, inquiry);
     membership_->manager().receive_inquiry(inquiry, std::move(respond));
   };
   return events;

@@ -10,7 +10,7 @@ namespace {
 
 Result<void> check_options(const std::map<std::string, std::string>& given) {
   std::set<std::string> rejected = {"config",  "data-dir",      "vacuum", "peer-listen", "peer-advertise",
-                                    "cluster", "cluster-token", "join",   "rejoin"};
+                                    "cluster", "cluster-token", "join",   "join-peers",  "rejoin"};
   const std::set<std::string> rejected_groups = {"Membership", "Discovery", "Backups", "Recovery"};
   for (const OptionGroup& group : option_groups()) {
     if (!rejected_groups.contains(group.title)) continue;

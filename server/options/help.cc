@@ -19,7 +19,8 @@ constexpr std::string_view kExamples =
     "  $ holdfastd\n"
     "  $ holdfastd --config /etc/holdfast.toml\n"
     "  $ holdfastd --name n1 --peer-listen h1:2380 --cluster n1=h1:2380,n2=h2:2380,n3=h3:2380\n"
-    "  $ holdfastd --name n4 --peer-listen h4:2380 --join h1:2379\n";
+    "  $ holdfastd --name n4 --peer-listen h4:2380 --join h1:2379\n"
+    "  $ holdfastd etcd --config-file /etc/etcd/etcd.conf.yml\n";
 
 constexpr std::string_view kNotes[] = {
     "Without options, holdfastd runs a single-member cluster that stores its data in ./holdfast-data and "
@@ -28,6 +29,7 @@ constexpr std::string_view kNotes[] = {
     "You can also set an option with an environment variable (HOLDFAST_DATA_DIR for --data-dir) or in the "
     "TOML file (data-dir = \"DIR\"). The command line overrides the environment, and the environment "
     "overrides the file.",
+    "\"holdfastd etcd\" accepts the flags, ETCD_* variables and configuration file of etcd.",
 };
 
 std::string group_rows(const OptionGroup& group) {

@@ -226,6 +226,13 @@ Applied apply_cluster(const std::string& text, Options& options) {
   return {};
 }
 
+Applied apply_join_peers(const std::string& text, Options& options) {
+  if (!options.join.empty())
+    return fail(Errc::kInvalidArgument, "this option cannot be combined with --join; remove one of them");
+  options.joins_through_peers = true;
+  return apply_endpoints(text, options.join);
+}
+
 Applied apply_allowed_hosts(const std::string& text, Options& options) {
   options.allow_host = split_list(text);
   for (const std::string& name : options.allow_host) {
@@ -252,6 +259,12 @@ std::vector<OptionValue> options_of_member() {
       {"data-dir", "DIR", "Directory for the Raft log and the state [./holdfast-data]", apply_data_dir},
       {"listen", "HOST:PORT,...", "Addresses to listen on for clients [127.0.0.1:2379]",
        [](const std::string& text, Options& options) { return apply_endpoints(text, options.listen); }},
+      {"plaintext-listen", "HOST:PORT,...",
+       "Additional addresses that serve clients without TLS or client certificates, while --listen requires "
+       "TLS [none]",
+       [](const std::string& text, Options& options) {
+         return apply_endpoints(text, options.plaintext_listen);
+       }},
       {"advertise", "HOST:PORT",
        "Address that clients use to reach this member [the first non-loopback address of --listen, or else "
        "its first address]",
@@ -288,6 +301,7 @@ std::vector<OptionValue> options_of_cluster() {
        "Join the running cluster that has these client addresses. Run \"holdfast member add\" first. Used "
        "only on the first start",
        [](const std::string& text, Options& options) { return apply_endpoints(text, options.join); }},
+      {"join-peers", "HOST:PORT,...", "Like --join, with the peer addresses of all voters", apply_join_peers},
       {"rejoin", "",
        "With --join, move the old data aside and start as a new member. Use it after this member was removed "
        "and added again",

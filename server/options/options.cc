@@ -20,11 +20,6 @@ namespace {
 constexpr const char* kFileOption = "config";
 constexpr const char* kDevOption = "dev";
 
-struct Source {
-  std::string name;  // what an error calls it
-  std::string text;
-};
-
 std::string variable_of(const std::string& option) {
   std::string name = "HOLDFAST_";
   for (const char c : option)
@@ -32,11 +27,11 @@ std::string variable_of(const std::string& option) {
   return name;
 }
 
-std::optional<Source> from_environment(const Environment& environment, const std::string& option) {
+std::optional<OptionSource> from_environment(const Environment& environment, const std::string& option) {
   const std::string variable = variable_of(option);
   auto text = environment(variable);
   if (!text || text->empty()) return std::nullopt;
-  return Source{variable, *std::move(text)};
+  return OptionSource{variable, *std::move(text)};
 }
 
 /// The command line as texts. Errors: kInvalidArgument.
@@ -95,13 +90,6 @@ std::optional<std::string> find_in_words(const std::vector<std::string>& argumen
   return found;
 }
 
-Result<void> apply(const OptionValue& option, const Source& source, Options& options) {
-  if (auto applied = option.apply(source.text, options); !applied) {
-    return fail(Errc::kInvalidArgument, source.name + ": " + applied.error().message);
-  }
-  return {};
-}
-
 }  // namespace
 
 Error Parsed::with_origins(Error error) const {
@@ -141,25 +129,35 @@ Result<Parsed> parse_options(const std::vector<std::string>& arguments, const En
     file = *std::move(read);
   }
 
+  OptionSources sources;
   for (const OptionValue& option : option_values()) {
-    std::optional<Source> source;
     if (auto text = given->find(option.name); text != given->end()) {
-      source = Source{"--" + option.name, text->second};
+      sources[option.name] = {"--" + option.name, text->second};
     } else if (auto variable = from_environment(environment, option.name)) {
-      source = std::move(variable);
+      sources[option.name] = *std::move(variable);
     } else if (auto key = file.find(option.name); key != file.end()) {
-      source = Source{option.name + " in " + file_name, key->second};
+      sources[option.name] = {option.name + " in " + file_name, key->second};
     }
-    if (!source) continue;
-    if (!given->contains(option.name)) parsed.origins["--" + option.name] = source->name;
-    if (auto applied = apply(option, *source, parsed.options); !applied) return fail(applied.error());
   }
-  if (parsed.is_dev && !given->contains("data-dir")) parsed.options.data_dir.clear();
+  if (parsed.is_dev) parsed.options.data_dir.clear();
+  if (auto applied = apply_options(sources, parsed); !applied) return fail(applied.error());
+  return parsed;
+}
+
+Result<void> apply_options(const OptionSources& sources, Parsed& parsed) {
+  for (const OptionValue& option : option_values()) {
+    const auto found = sources.find(option.name);
+    if (found == sources.end()) continue;
+    const OptionSource& source = found->second;
+    if (source.name != "--" + option.name) parsed.origins["--" + option.name] = source.name;
+    if (auto applied = option.apply(source.text, parsed.options); !applied)
+      return fail(Errc::kInvalidArgument, source.name + ": " + applied.error().message);
+  }
   take_certificates(parsed.options);
   if (auto fit = check_together(parsed.options); !fit) return fail(parsed.with_origins(fit.error()));
   if (auto fit = complete_automatic_membership(parsed.options); !fit)
     return fail(parsed.with_origins(fit.error()));
-  return parsed;
+  return {};
 }
 
 LogFormat find_log_format(const std::vector<std::string>& arguments, const Environment& environment) {

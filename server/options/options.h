@@ -39,6 +39,7 @@ struct PortTls {
   std::optional<net::Encryption::Use> use;
   tls::Files files;
   bool requires_certificate = false;  ///< of clients; members always show one
+  bool ignores_users = false;         ///< a client's certificate authenticates no user
   bool is_automatic = false;          ///< a certificate of its own making, which nobody verifies
 };
 
@@ -123,7 +124,8 @@ struct Options {
   std::optional<std::string> name;  ///< not given: the data directory's, at the first boot "n1"
   std::filesystem::path data_dir = "holdfast-data";
   std::vector<Endpoint> listen{{"127.0.0.1", 2379}};
-  std::vector<Endpoint> pages_listen;  ///< health and metrics alone, in plaintext
+  std::vector<Endpoint> plaintext_listen;  ///< for clients, whatever `client_tls` requires
+  std::vector<Endpoint> pages_listen;      ///< health and metrics alone, in plaintext
   UiMode ui = UiMode::kAuto;
   DnsOptions dns = {};
   ConsulOptions consul = {};
@@ -137,9 +139,10 @@ struct Options {
   AutomaticOptions automatic = {};
   DiscoveryOptions discovery = {};
   std::vector<Endpoint> join;  ///< client endpoints of a running cluster to come into; at the first boot only
-  bool rejoin = false;         ///< as a new member, leaving the data of the removed one aside
-  bool accept_older_copy = false;   ///< trust the data directory though others know it to be an older copy
-  bool hold_feature_level = false;  ///< so that the version before can come back
+  bool joins_through_peers = false;  ///< `join` contains peer addresses instead
+  bool rejoin = false;               ///< as a new member, leaving the data of the removed one aside
+  bool accept_older_copy = false;    ///< trust the data directory though others know it to be an older copy
+  bool hold_feature_level = false;   ///< so that the version before can come back
   node::HistoryLimits history;
   milliseconds last_known_age{0};  ///< zero: no limit
   milliseconds checkpoint_interval{5000};
@@ -179,10 +182,22 @@ struct Parsed {
   bool is_dev = false;  ///< --dev: an empty options.data_dir stands for a temporary directory
   /// Of the options that the command line did not give: "--listen" -> "HOLDFAST_LISTEN".
   std::map<std::string, std::string> origins;
+  bool is_etcd_mode = false;
+  std::vector<std::string> ignored_settings;  ///< the flags, variables and keys of etcd that have no effect
 
   /// Says of the options that the message names where they were set.
   Error with_origins(Error error) const;
 };
+
+/// The text of an option, and where it was set.
+struct OptionSource {
+  std::string name;  ///< for messages: "--listen", "HOLDFAST_LISTEN" or "listen in FILE"
+  std::string text;
+};
+using OptionSources = std::map<std::string, OptionSource>;  ///< by the option's name
+
+/// Sets the options and origins of `parsed`, and checks their combination. Errors: as parse_options().
+Result<void> apply_options(const OptionSources& sources, Parsed& parsed);
 
 /// `arguments`: without the program's name.
 /// Errors: kInvalidArgument naming the option, variable or the file's key, what is wrong and what to write.

@@ -180,6 +180,9 @@ std::vector<OptionValue> options_of_tls() {
                   &Files::revoked),
       switch_option("require-client-cert", "Reject clients that present no certificate (mTLS)", kClients,
                     &PortTls::requires_certificate),
+      switch_option("no-cert-users",
+                    "Do not authenticate users by their client certificates. Clients must log in instead",
+                    kClients, &PortTls::ignores_users),
       switch_option("auto-tls",
                     "Encrypt client connections with a self-signed certificate generated at startup. Clients "
                     "cannot verify this certificate",

@@ -76,21 +76,12 @@ class AskedMember {
   schema::Cluster::Client cluster_;
 };
 
-/// Does the cluster wait for a member at that address, without knowing its name?
-bool is_awaited(const ClusterView& view, const raft::Member& self) {
-  const std::vector<raft::Member>& learners = view.membership.learners;
-  return node::find_named(view.membership, self.name) == nullptr &&
-         std::any_of(learners.begin(), learners.end(), [&](const raft::Member& member) {
-           return member.peer_address == self.peer_address && rpc::is_named_for_address(member);
-         });
-}
-
 Result<ClusterView> ask_one(net::EventLoop& loop, const Endpoint& endpoint, const net::Encryption& encryption,
                             const raft::Member& self) {
   try {
     AskedMember member(loop, endpoint, encryption);
     auto view = member.members();
-    if (!view || !is_awaited(*view, self)) return view;
+    if (!view || !is_awaited(view->membership, self)) return view;
     if (auto named = member.add(self); !named) return fail(named.error());
     return member.members();
   } catch (const kj::Exception& exception) {
@@ -130,6 +121,14 @@ Result<ClusterView> ask_cluster(net::EventLoop& loop, const std::vector<Endpoint
                     {{"missing", to_text(endpoints)}, {"error", last.message}});
     loop.run_until(loop.timer().afterDelay(kBetweenRounds.count() * kj::MILLISECONDS));
   }
+}
+
+bool is_awaited(const raft::Membership& membership, const raft::Member& self) {
+  const std::vector<raft::Member>& learners = membership.learners;
+  return node::find_named(membership, self.name) == nullptr &&
+         std::any_of(learners.begin(), learners.end(), [&](const raft::Member& member) {
+           return member.peer_address == self.peer_address && rpc::is_named_for_address(member);
+         });
 }
 
 raft::Member newcomer(const Options& options) {

@@ -34,6 +34,9 @@ Result<ClusterView> ask_cluster(net::EventLoop& loop, const std::vector<Endpoint
                                 const net::Encryption& encryption, const raft::Member& self,
                                 LogSink& logging);
 
+/// Whether a member was added at the address of `self` without a name, and has not been named yet.
+bool is_awaited(const raft::Membership& membership, const raft::Member& self);
+
 /// For ask_cluster(). Without an address if the options give none that others can use.
 raft::Member newcomer(const Options& options);
 

@@ -20,7 +20,8 @@ constexpr const char* kOptional =
 }  // namespace
 
 void warn_of_open_ports(const std::string& name, const std::vector<Endpoint>& clients,
-                        const Endpoint& members, const PortEncryption& encryption, LogSink& logging) {
+                        const Endpoint& members, const PortEncryption& encryption, LogSink& logging,
+                        std::size_t plaintext_ports) {
   std::vector<Endpoint> open;
   const char* explanation = kOptional;
   const auto look_at = [&](const Endpoint& endpoint, Use use) {
@@ -28,7 +29,8 @@ void warn_of_open_ports(const std::string& name, const std::vector<Endpoint>& cl
     open.push_back(endpoint);
     if (use == Use::kOff) explanation = kNotEncrypted;
   };
-  for (const Endpoint& endpoint : clients) look_at(endpoint, encryption.clients.use);
+  for (std::size_t index = 0; index < clients.size(); ++index)
+    look_at(clients[index], index + plaintext_ports < clients.size() ? encryption.clients.use : Use::kOff);
   look_at(members, encryption.members.use);
   if (open.empty()) return;
   logging.write(LogLevel::kWarn, "open_port",

@@ -9,6 +9,7 @@
 #include "server/start/empty_start.h"
 #include "server/start/forced_founding.h"
 #include "server/start/identity.h"
+#include "server/start/join_peers.h"
 #include "server/start/set_aside.h"
 
 namespace holdfast::server {
@@ -64,6 +65,7 @@ Result<Disk> start_up(const Options& options, const Restart& restart, const Port
   const std::optional<node::MemberReport>& departed = restart.departed;
   Lobby lobby(options, encryption, loop, manager, logging);
   const AskCluster ask = [&](Duration within) {
+    if (options.joins_through_peers) return ask_peers(options, within, lobby);
     return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options), logging);
   };
   if (options.rejoin) {
@@ -108,7 +110,7 @@ Result<Disk> start_up(const Options& options, const Restart& restart, const Port
   auto disk = open_disk(*settled, first_boot, std::move(ports.post), std::move(ports.fatal),
                         std::move(ports.log_runner), logging, discover);
   if (!disk || !disk->first_boot) return disk;
-  if (is_founder(disk->identity)) warn_of_empty_start(*settled, logging);
+  if (is_founder(disk->identity)) warn_of_empty_start(*settled, disk->backup, logging);
   if (auto noted = note_joined_survivor(options, *disk); !noted) return fail(noted.error());
   return disk;
 }

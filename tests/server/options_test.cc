@@ -307,16 +307,16 @@ TEST_CASE("the format in which a failed start is reported is found beside option
 }
 
 TEST_CASE("durations have a unit") {
-  CHECK(parse_duration("1500ms") == milliseconds(1500));
-  CHECK(parse_duration("10s") == milliseconds(10'000));
-  CHECK(parse_duration("2m") == milliseconds(120'000));
-  CHECK(parse_duration("1h") == milliseconds(3'600'000));
-  CHECK(parse_duration("7d") == milliseconds(604'800'000));
-  CHECK(parse_duration("1.1s") == milliseconds(1100));
-  CHECK(parse_duration("0.25h0.001000000000000000000s") == milliseconds(900'001));
+  CHECK(server::parse_duration("1500ms") == milliseconds(1500));
+  CHECK(server::parse_duration("10s") == milliseconds(10'000));
+  CHECK(server::parse_duration("2m") == milliseconds(120'000));
+  CHECK(server::parse_duration("1h") == milliseconds(3'600'000));
+  CHECK(server::parse_duration("7d") == milliseconds(604'800'000));
+  CHECK(server::parse_duration("1.1s") == milliseconds(1100));
+  CHECK(server::parse_duration("0.25h0.001000000000000000000s") == milliseconds(900'001));
   for (const char* wrong : {"", "10", "s", "-1s", "-0.5s", "0.5ms", "1.0005s", ".5s", "1.s", "1.5", "1,5s",
                             "10 s", "10S", "99999999999s"})
-    CHECK_FALSE(parse_duration(wrong));
+    CHECK_FALSE(server::parse_duration(wrong));
 }
 
 TEST_CASE("sizes are bytes, or a number with a decimal or binary unit") {

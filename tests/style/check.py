@@ -65,7 +65,7 @@ THIRD_PARTY = {
     "crypt.h": {"server/import"},
     "spdlog/": {"server"},
     "toml++/": {"server", "cli"},
-    "yaml.h": {"cli"},
+    "yaml.h": {"cli", "server/etcd"},
     "CLI/": {"server", "cli", "examples", "bench"},
     "nlohmann/": {"config", "server/import", "rpc/http", "rpc/consul", "cli", "examples", "bench"},
     "nghttp2/": {"net/http2", "cli/etcd", "bench"},
