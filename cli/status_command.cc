@@ -1,10 +1,11 @@
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <memory>
-#include <thread>
 
 #include "base/text.h"
 #include "cli/command.h"
+#include "cli/guard/boot_clock.h"
 #include "cli/quoted_text.h"
 #include "cli/table.h"
 #include "cli/users/user_commands.h"
@@ -217,6 +218,8 @@ int status(Context& context, const NoArguments&) {
   context.options.credentials.serializable_login = true;
   client::Client client = context.connect();
   auto found = client.status();
+  if (!found && found.error().message.find("initial users") != std::string::npos)
+    found.error().message += "; holdfast health lists the missing members";
   if (!found) return fail(found.error());
   add_initial_members(client, *found);
   context.output.show([&] { return format_text(*found) + auth_text(*found); },
@@ -298,7 +301,7 @@ client::Result<std::vector<client::EndpointHealth>> await_health(const Context& 
         std::ranges::all_of(*checked, &client::EndpointHealth::healthy) ||
         !std::ranges::all_of(*checked, is_healthy_or_starting))
       return checked;
-    std::this_thread::sleep_for(kPause);
+    wait_readable(std::array{-1}, kPause);
   }
 }
 

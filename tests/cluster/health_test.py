@@ -45,6 +45,18 @@ class Health(unittest.TestCase):
         cluster.start("n3")
         self.assertEqual(waiting.end(), 0)
 
+    def test_status_points_to_health_while_a_new_cluster_has_no_users(self) -> None:
+        cluster = Cluster()
+        self.addCleanup(cluster.close)
+        password = cluster.dir / "root.password"
+        password.write_text("open sesame\n")
+        cluster.options = ["--root-password-file", password]
+        cluster.start("n1")
+        here = cluster.endpoint("n1")
+        cluster.ok("health", "--alive", endpoints=here)
+        eventually(lambda: b"holdfast health lists" in cluster.run("status", "--timeout", "1s", endpoints=here).err, "status gives the hint")
+        self.assertIn("n2, n3", self.health(cluster, here, options=SHORT_WAIT)[1][here]["waits_for_founders"])
+
     def test_without_a_leader_a_member_is_alive_and_not_healthy(self):
         with Cluster() as cluster:
             stays = cluster.names[0]
