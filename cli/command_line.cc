@@ -17,6 +17,7 @@
 #include "cli/arguments.h"
 #include "cli/check_commands.h"
 #include "cli/command.h"
+#include "cli/etcd/etcd_commands.h"
 #include "cli/input_file.h"
 #include "cli/render/render_command.h"
 #include "cli/tls_options.h"
@@ -136,7 +137,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
                      add_render_command});
   group("Cluster", {add_status_command, add_health_command, add_events_command, add_top_command,
                     add_usage_command, add_quota_commands, add_member_commands, add_leader_commands,
-                    add_snapshot_commands, add_cert_commands});
+                    add_snapshot_commands, add_etcd_commands, add_cert_commands});
   group("Users", {add_user_commands, add_login_commands});
   group("Other", {add_version_command, add_completion_command});
   app.footer(

@@ -86,7 +86,7 @@ class StaticCommand(unittest.TestCase):
         text = (self.files / "usr/share/doc/holdfast-static/copyright").read_text()
         self.assertIn("The Holdfast authors", text)
         for package in ("libcapnp-dev", "libssl-dev", "libsqlite3-dev", "libtomlplusplus-dev", "libyaml-dev", "libcli11-dev",
-                        "nlohmann-json3-dev"):
+                        "libnghttp2-dev", "nlohmann-json3-dev"):
             self.assertIn(f"\n== {package} ", text)
             self.assertIn(pathlib.Path("/usr/share/doc", package, "copyright").read_text(), text)
         self.assertIn("GCC Runtime Library Exception", text)

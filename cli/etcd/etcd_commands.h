@@ -1,0 +1,10 @@
+#pragma once
+
+#include "cli/command.h"
+
+namespace holdfast::cli {
+
+/// etcd compare, etcd copy-to
+void add_etcd_commands(CLI::App& app, Chosen& chosen);
+
+}  // namespace holdfast::cli
