@@ -12,14 +12,37 @@ namespace {
 // No clock shows so much, and numbers can go on from here.
 constexpr std::uint64_t kHighestFloor = std::uint64_t{1} << 62;
 
+// Lua prints 14 digits of a number, so APISIX and other clients of etcd fail with larger revisions. Counting
+// 2^16 a second from this Unix time stays below the limit until 2072.
+constexpr std::uint64_t kMaxShortRevision = 100'000'000'000'000;
+constexpr std::uint64_t kRevisionEpoch = 1'700'000'000;
+constexpr std::uint16_t kShortRevisionsLevel = level::kLeaseOrder;
+constexpr unsigned kRevisionBits = 16;
+constexpr unsigned kFloorBits = 20;
+
+/// Both terms grow with the clock, so two restores of one backup never start at the same revision.
+/// Ref: docs/internals/decisions/0053-restoring.md
+std::uint64_t short_revision(std::uint64_t revision, std::uint64_t backup_made, std::uint64_t floor) {
+  const auto since = [now = floor >> (kFloorBits - kRevisionBits)](std::uint64_t unix_seconds) {
+    return now - std::min(now, unix_seconds << kRevisionBits);
+  };
+  const std::uint64_t age =
+      HOLDFAST_SEEDED_BUG(restore_jump_ignores_the_clock) ? 0 : since(std::max(backup_made, kRevisionEpoch));
+  return std::max(revision + limits::kRestoreJump + age, since(kRevisionEpoch));
+}
+
 }  // namespace
 
 Reply OperationTraits<BeginRestored>::apply(const BeginRestored& begin, Tables& tables) {
-  if (std::exchange(tables.backup_made, 0) == 0) return Done{tables.revision};
-  const auto raised = [floor = std::min(begin.floor, kHighestFloor)](std::uint64_t number) {
+  const std::uint64_t backup_made = std::exchange(tables.backup_made, 0);
+  if (backup_made == 0) return Done{tables.revision};
+  const std::uint64_t floor = std::min(begin.floor, kHighestFloor);
+  const auto raised = [floor](std::uint64_t number) {
     return std::max(number + limits::kRestoreJump, floor);
   };
-  tables.revision = Revision(raised(tables.revision.value()));
+  const std::uint64_t revision = tables.revision.value();
+  const bool stays_short = tables.feature_level >= kShortRevisionsLevel && revision <= kMaxShortRevision;
+  tables.revision = Revision(stays_short ? short_revision(revision, backup_made, floor) : raised(revision));
   if (!HOLDFAST_SEEDED_BUG(restored_tokens_count_on)) {
     tables.locks.load_last_token(Token(raised(tables.locks.last_token().value())));
   }

@@ -10,7 +10,8 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr std::uint64_t kNow = 1'800'000'000;  // Unix seconds
+constexpr std::uint64_t kNow = 1'800'000'000;                              // Unix seconds
+constexpr std::uint64_t kRestoredRevision = (kNow - 1'700'000'000) << 16;  // at least
 
 struct Restored : OneNode {
   Restored() {
@@ -67,7 +68,7 @@ TEST_CASE_METHOD(Restored, "the first leader lets the numbers go on, in front of
   pass(*node, seconds(4));
   node->propose(config::Put{"/a", Blob("2"), {}, {}}, {}, seconds(2), [&](const state::Reply& reply) {
     REQUIRE(reply);
-    CHECK(std::get<state::Done>(*reply).revision > Revision(kNow << 20));
+    CHECK(std::get<state::Done>(*reply).revision > Revision(kRestoredRevision));
     ++answered;
   });
   settle();
@@ -150,7 +151,7 @@ TEST_CASE_METHOD(Restored, "nothing is read of a backup's state before its numbe
     settle();
   }
   REQUIRE(read);
-  CHECK(*read >= Revision(kNow << 20));
+  CHECK(*read >= Revision(kRestoredRevision));
 }
 
 TEST_CASE_METHOD(Restored, "watchers of revisions that the cluster never had are told") {
@@ -166,7 +167,8 @@ TEST_CASE_METHOD(Restored, "watchers of revisions that the cluster never had are
   const ConfigBatch batch = node->watches().take_config(watch, 1 << 20);
   REQUIRE(batch.ended);
   CHECK(batch.ended->code == Errc::kCompacted);
-  CHECK(batch.ended->revision == Revision((kNow << 20) + 1));
+  CHECK(batch.ended->revision > Revision(kRestoredRevision));
+  CHECK(batch.ended->revision == node->machine().revision().next());
 }
 
 }  // namespace holdfast::node

@@ -17,6 +17,23 @@ namespace {
 // Numbers that a cluster may have handed out behind its last backup.
 constexpr std::uint64_t kUnknown = 100'000;
 
+/// Restores the backup on the side, with this Unix time on the leader's clock.
+std::uint64_t revision_if_restored(const Backup& backup, std::uint64_t seconds) {
+  const auto machine = load(backup.checkpoint).value();
+  const state::Command command{{}, machine->time(), state::BeginRestored{seconds << 20}};
+  machine->apply(machine->applied().next(), state::encode(command).value());
+  return machine->revision().value();
+}
+
+/// A backup can be restored again a second later. Lua clients need revisions with at most 14 digits.
+bool has_usable_revisions(const Backup& backup, const state::Machine& machine) {
+  constexpr std::uint64_t kMaxForLua = 100'000'000'000'000;
+  if (machine.feature_level() < 12 || machine.revision().value() > kMaxForLua) return true;
+  const std::uint64_t first = revision_if_restored(backup, kBackupMade + 1000);
+  const std::uint64_t second = revision_if_restored(backup, kBackupMade + 1001);
+  return second >= first + 65'536 && second < kMaxForLua;
+}
+
 }  // namespace
 
 Oracle::Oracle(const Schedule& schedule, Verdict& verdict)
@@ -47,6 +64,8 @@ void Oracle::begin_with(const Backup& backup) {
     return verdict_.fail(Invariant::kRestored, "a backup cannot be read: " + machine.error().message);
   }
   machine_.swap(**machine);
+  if (!has_usable_revisions(backup, machine_))
+    verdict_.fail(Invariant::kRestored, "two restores repeat a revision, or a revision has 15 digits");
   founded_at_ = machine_.applied();
   rights_->begin_with(machine_);
   order_.begin_with(machine_);

@@ -102,6 +102,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"lost_reply_runs_again", "a command whose answer was lost runs again", 200},
       {"queue_is_a_stack", "who comes last is served first", 200},
       {"release_with_an_old_token", "anybody may release a lock", 800},
+      {"restore_jump_ignores_the_clock", "two restores of one backup start at the same revision", 400},
       {"restored_tokens_count_on", "a restored cluster hands out the tokens of the one that it is a copy of",
        400},
       {"two_grants_with_one_token", "one command's grants share a token", 200},

@@ -9,14 +9,19 @@ namespace {
 constexpr std::uint64_t kMade = 1'700'000'000;
 
 struct Backup {
-  Backup() {
-    original.apply(RaiseFeatureLevel{kSupportedLevel});
+  explicit Backup(std::uint16_t backup_level = kSupportedLevel, std::int64_t revision = 0,
+                  std::int64_t made = kMade) {
+    original.apply(RaiseFeatureLevel{backup_level});
     lease = original.grant();
     for (int i = 0; i < 5; ++i) original.put("/a", std::to_string(i), lease);
     original.acquire("deploy", lease);
     take_checkpoint(original.machine, disk, 100, [] {});
     disk.packs.clear();
-    disk.write({{kMetaTable, false, {std::string("backup_made"), static_cast<std::int64_t>(kMade)}}});
+    disk.write({{kMetaTable, false, {std::string("backup_made"), made}}});
+    if (revision != 0) {
+      for (const char* name : {"revision", "config_rows_revision"})
+        disk.write({{kMetaTable, false, {std::string(name), revision}}});
+    }
     disk.load_into(restored.machine);
   }
   void check_checkpoint() {
@@ -49,7 +54,7 @@ TEST_CASE_METHOD(Backup, "the numbers of a restored cluster go on far above thos
   CHECK(restored.apply(BeginRestored{floor}).reply);
   const std::uint64_t far = std::uint64_t{1} << 32;
   CHECK(machine.backup_made() == 0);
-  CHECK(machine.revision() == Revision(std::max(floor, revision.value() + far)));
+  CHECK(machine.revision() == Revision(revision.value() + far));
   CHECK(machine.locks().last_token() == Token(std::max(floor, token.value() + far)));
   CHECK(machine.first_watchable() == machine.revision().next());
 
@@ -61,6 +66,33 @@ TEST_CASE_METHOD(Backup, "the numbers of a restored cluster go on far above thos
   CHECK(machine.config().find("/a")->version() == 6);
   const LeaseId other = restored.grant();
   CHECK(acquired_of(restored.acquire("other", other)).token > Token(std::max(floor, far)));
+}
+
+TEST_CASE("a restore keeps revisions below 10^14, and a later restore of the backup starts higher") {
+  constexpr std::int64_t kYear = 365 * 86'400;
+  constexpr std::int64_t kSaved = kMade + 40 * kYear;
+  // The second backup comes from a cluster that was restored just before. An import has no time.
+  const auto [revision, made] =
+      GENERATE(std::pair<std::int64_t, std::int64_t>(100, kSaved),
+               std::pair<std::int64_t, std::int64_t>((40 * kYear << 16) + 100, kSaved),
+               std::pair<std::int64_t, std::int64_t>(1'000'000'000'000, 1));
+  std::uint64_t previous = revision + limits::kRestoreJump - 1;
+  for (const std::uint64_t now : {kSaved, kSaved + 1, kSaved + 2, kSaved + 86'400, kSaved + kYear}) {
+    Backup backup(kSupportedLevel, revision, made);
+    backup.restored.apply(BeginRestored{now << 20});
+    const std::uint64_t begun = backup.restored.machine.revision().value();
+    CHECK(begun > previous);
+    CHECK(begun < 100'000'000'000'000);
+    CHECK(backup.restored.machine.locks().last_token() == Token(now << 20));
+    previous = begun + UINT16_MAX;
+  }
+}
+
+TEST_CASE("a backup below level 12, or with a revision above 10^14, is restored by the released rule") {
+  const bool is_old = GENERATE(true, false);
+  Backup backup(is_old ? level::kClocks : kSupportedLevel, is_old ? 100 : 100'000'000'000'001);
+  backup.restored.apply(BeginRestored{kMade << 20});
+  CHECK(backup.restored.machine.revision() == Revision(kMade << 20));
 }
 
 TEST_CASE_METHOD(Backup, "a cluster begins once, and one that is of no backup never") {
