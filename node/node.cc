@@ -58,7 +58,7 @@ ChangeTracker& Node::changes() { return impl_->changes_; }
 PastReads& Node::past_reads() { return impl_->past_reads_; }
 const state::Machine& Node::machine() const { return *impl_->machine_; }
 ClusterTime Node::cluster_time() const { return impl_->cluster_time(impl_->now()); }
-WallTime Node::wall_time() const { return impl_->wall_time(); }
+WallTime Node::wall_time() const { return impl_->wall_clock_.at(impl_->ports_.loop.recent()); }
 
 raft::Status Node::status() const { return impl_->driver_.status(); }
 const raft::Membership& Node::membership() const { return impl_->driver_.membership(); }

@@ -96,7 +96,7 @@ class NewCluster(UsersCase):
         cluster = secured(members=1)
         self.addCleanup(cluster.close)
         dns_port = free_ports(1)[0]
-        cluster.options += ["--dns-listen", f"127.0.0.1:{dns_port}", "--hold-feature-level"]
+        cluster.options += ["--dns-listen", f"127.0.0.1:{dns_port}", "--hold-feature-level", "--audit-log", cluster.dir / "audit"]
         cluster.start("n1")
         self.assertNotIn("event=ready", cluster.await_log("n1", "event=awaits_users"))
         self.assertEqual(status_of(cluster, "n1", "GET", "/livez"), 200)
@@ -110,6 +110,8 @@ class NewCluster(UsersCase):
             dns.settimeout(PATIENCE)
             dns.sendto(SERVICE_QUERY, ("127.0.0.1", dns_port))
             self.assertEqual(dns.recv(512)[3] & 15, SERVFAIL)
+        audited = eventually((cluster.dir / "audit").read_text, "the rejected writes are audited")
+        self.assertRegex(audited, r'^\{"time":"2\d{3}-')
         cluster.options.remove("--hold-feature-level")
         restart_all(cluster)
         self.assert_closed(cluster)
