@@ -32,10 +32,11 @@ Result<void> check_that_it_serves(const net::Encryption& encryption, const Optio
   if (!encryption.credentials || encryption.credentials->settings().self_signed) return {};
   const auto& certificates = encryption.credentials->certificates();
   if (certificates.empty() || certificates.front().serves) return {};
-  return fail(Errc::kInvalidArgument,
-              "the certificate in " + encryption.credentials->settings().files.certificate +
-                  " is a client certificate; create a member certificate: holdfast cert member " +
-                  options.name.value_or(kDefaultName));
+  return fail(Errc::kInvalidArgument, "the certificate in " +
+                                          encryption.credentials->settings().files.certificate +
+                                          " is a client certificate; set --certs or --cert to a member "
+                                          "certificate, or create one: holdfast cert member " +
+                                          options.name.value_or(kDefaultName));
 }
 
 Callers callers_of(const PortTls& port) {

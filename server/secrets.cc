@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "server/import/bcrypt.h"
 #include "server/out_of_memory.h"
 #include "tls/sha256.h"
 
@@ -38,6 +39,7 @@ Result<std::string> argon2_of(const std::string& password) {
 
 Result<bool> matches(const std::string& password, const std::string& hash) {
   if (hash.empty()) return argon2_of(password) ? Result<bool>(false) : cannot_hash();
+  if (is_supported_bcrypt(hash)) return matches_bcrypt(password, hash);
   const int status = argon2id_verify(hash.c_str(), password.data(), password.size());
   if (status == ARGON2_MEMORY_ALLOCATION_ERROR) return cannot_hash();
   return status == ARGON2_OK;

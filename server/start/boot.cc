@@ -10,7 +10,9 @@
 #include "server/discovery/discovery.h"
 #include "server/start/copy_mark.h"
 #include "server/start/empty_start.h"
+#include "server/start/etcd_import.h"
 #include "server/start/identity.h"
+#include "server/start/write_backup.h"
 #include "state/rows.h"
 #include "storage/file_names.h"
 #include "storage/restore.h"
@@ -25,10 +27,15 @@ Instant monotonic_time() {
 }
 
 /// Copies the state into the directory: nothing counts there before the log names it.
-Result<storage::FirstCheckpoint> restore_backup(storage::DataDirectory& directory, const Backup& backup) {
+Result<storage::FirstCheckpoint> restore_backup(storage::DataDirectory& directory, const Backup& backup,
+                                                LogSink& logging) {
   const storage::FirstCheckpoint checkpoint{backup.facts.applied,
                                             storage::checkpoint_file_name(backup.facts.applied)};
-  auto copied = storage::copy_from_backup(backup.file, backup.facts, directory.checkpoint(checkpoint.file));
+  const storage::Location location = directory.checkpoint(checkpoint.file);
+  auto copied = backup.etcd ? write_etcd_checkpoint(backup, location, logging)
+                            : storage::copy_from_backup(backup.file, backup.facts, location);
+  if (copied && backup.raised_revision)
+    copied = raise_revision(location, backup.facts.applied, backup.raised_revision);
   if (!copied) return fail(copied.error());
   return checkpoint;
 }
@@ -37,7 +44,8 @@ Result<storage::FirstCheckpoint> restore_backup(storage::DataDirectory& director
 Result<void> found(Disk& disk) {
   std::optional<storage::FirstCheckpoint> checkpoint;
   if (disk.backup) {
-    auto restored = restore_backup(*disk.directory, *disk.backup);
+    auto restored = restore_backup(*disk.directory, *disk.backup, *disk.logging);
+    disk.backup->etcd.reset();  // frees its keys before the state is loaded
     if (!restored) return fail(restored.error());
     checkpoint = *std::move(restored);
   }
@@ -50,12 +58,24 @@ Result<NewMember> discovered_member(Options options, const DiscoverMembers& disc
                                     storage::DataDirectory& directory) {
   // An unreadable backup must be reported before this member registers and waits for the others.
   if (!options.restore.empty()) {
-    if (auto backup = storage::read_backup(options.restore); !backup) return fail(backup.error());
+    if (auto backup = usable_backup(options); !backup) return fail(backup.error());
   }
   auto members = discover(directory);
   if (!members) return fail(members.error());
   options.cluster = *std::move(members);
   return new_member(options, {});
+}
+
+/// For a log without an identity, which a failed first start may have left. Discovery sets `awaited`.
+Result<void> prepare_new_member(Disk& disk, const Options& options, const DiscoverMembers& discover,
+                                std::optional<NewMember>& awaited) {
+  if (auto allowed = check_no_etcd_data(options); !allowed) return allowed;
+  if (!options.discovery.is_enabled())
+    return options.join.empty() ? check_not_registered(*disk.directory) : Result<void>();
+  auto member = discovered_member(options, discover, *disk.directory);
+  if (!member) return fail(member.error());
+  awaited = *std::move(member);
+  return {};
 }
 
 /// Who is it: the member of before, or a new one, which may be `awaited` already.
@@ -126,9 +146,11 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
   // Before there is a directory: one that is refused leaves nothing behind.
   std::optional<NewMember> awaited;
   std::error_code ignored;
+  const bool has_log = std::filesystem::exists(options.data_dir / storage::kLogFile, ignored);
+  if (auto allowed = has_log ? Result<void>() : check_no_etcd_data(options); !allowed)
+    return fail(allowed.error());
   // Discovery comes later, because it stores its registration ID in the directory.
-  if (!options.discovery.is_enabled() &&
-      !std::filesystem::exists(options.data_dir / storage::kLogFile, ignored)) {
+  if (!options.discovery.is_enabled() && !has_log) {
     auto member = first_boot();
     if (!member) return fail(member.error());
     awaited = *std::move(member);
@@ -175,12 +197,9 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
   }
   disk.log = *std::move(log);
 
-  if (options.discovery.is_enabled() && !disk.log->identity()) {
-    auto member = discovered_member(options, discover, *disk.directory);
-    if (!member) return fail(member.error());
-    awaited = *std::move(member);
-  } else if (options.join.empty() && !disk.log->identity()) {
-    if (auto unused = check_not_registered(*disk.directory); !unused) return fail(unused.error());
+  if (!disk.log->identity()) {
+    if (auto prepared = prepare_new_member(disk, options, discover, awaited); !prepared)
+      return fail(prepared.error());
   }
   if (auto known = identify(disk, options, first_boot, std::move(awaited), logging); !known) {
     return fail(known.error());

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <filesystem>
+#include <memory>
 #include <optional>
 
 #include "base/result.h"
@@ -13,11 +14,18 @@
 /// What a data directory becomes at its first boot.
 namespace holdfast::server {
 
+struct EtcdContents;
+
 /// A backup with which a cluster is founded.
 struct Backup {
   std::filesystem::path file;
   storage::BackupFacts facts;
+  std::shared_ptr<const EtcdContents> etcd = {};  ///< set if the file is a snapshot of etcd
+  Revision raised_revision = {};                  ///< --restore-min-revision, if it exceeds the backup's
 };
+
+/// Reads and verifies the file in --restore. Errors: as new_member().
+Result<Backup> usable_backup(const Options& options);
 
 struct NewMember {
   storage::Identity identity;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "state/backup_rows.h"
+#include "state/row_codec.h"
 #include "state/rows.h"
 #include "storage/backup/backup_writer.h"
 
@@ -89,6 +90,18 @@ Result<storage::BackupFacts> write_backup(const storage::Location& checkpoint, c
   LaterContent content(unix_seconds(), machine);
   const auto go_on = [] { return Result<void>(); };
   return storage::write_backup({checkpoint, data_id, backup, state::table_descriptions(), go_on}, content);
+}
+
+Result<void> raise_revision(const storage::Location& checkpoint, Index applied, Revision revision) {
+  const auto meta = [](const char* name, Revision value) {
+    return RowChange{state::kMetaTable, false, {std::string(name), static_cast<std::int64_t>(value.value())}};
+  };
+  return storage::write_rows(checkpoint, state::table_descriptions(), applied,
+                             [&](const storage::AddRow& add) {
+                               auto added = add(meta("config_rows_revision", revision));
+                               if (added) added = add(meta("history_first_revision", revision.next()));
+                               return added ? add(meta("revision", revision)) : added;
+                             });
 }
 
 }  // namespace holdfast::server

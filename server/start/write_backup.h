@@ -25,4 +25,7 @@ Result<storage::BackupFacts> write_backup(const storage::Location& checkpoint,
 Result<storage::BackupFacts> write_backup(const storage::Location& checkpoint, const std::string& data_id,
                                           state::Machine& machine, const storage::Location& backup);
 
+/// Sets the revision of a checkpoint that was just restored, and is at `applied`.
+Result<void> raise_revision(const storage::Location& checkpoint, Index applied, Revision revision);
+
 }  // namespace holdfast::server

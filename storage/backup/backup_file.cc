@@ -41,6 +41,8 @@ class Header {
   bool is_checkpoint() const {
     return bytes_.starts_with(std::string_view("SQLite format 3\0", 16)) && number(68, 4) == kCheckpointId;
   }
+  bool is_gzip() const { return bytes_.starts_with("\x1F\x8B"); }
+  bool is_bbolt() const { return number(16, 4) == 0xEDDA0CED; }
   /// A member goes on writing to it, and some of it may be in the write-ahead log.
   bool is_in_use() const { return bytes_[18] != 1; }
   std::uint64_t page_bytes() const { return number(16, 2) == 1 ? 65536 : number(16, 2); }
@@ -84,6 +86,18 @@ Result<std::string> check_bytes(Connection& file, const std::string& name) {
   const auto no_backup = [&] { return fail(Errc::kInvalidArgument, name + " is not a backup" + kMakeOne); };
   if (size < Header::kBytes) return no_backup();
   const Header header(file.read_file(0, Header::kBytes));
+  if (header.is_gzip()) {
+    return fail(
+        Errc::kInvalidArgument,
+        name +
+            " is compressed with gzip; decompress it if it is a backup or a snapshot of etcd; a "
+            "snapshot of Consul cannot be restored, so copy its keys with \"consul kv export\" and \"consul "
+            "kv import\" (see docs/compatibility/consul.md#migrate-from-consul)");
+  }
+  if (header.is_bbolt()) {
+    return fail(Errc::kInvalidArgument,
+                name + " is a snapshot of etcd, not a backup; import it with holdfastd --restore FILE");
+  }
   if (!header.is_checkpoint()) return no_backup();
   if (header.is_in_use()) {
     return fail(Errc::kInvalidArgument, name + " is a member's database file, not a backup" + kMakeOne);

@@ -1,6 +1,7 @@
 #include "storage/backup/backup_writer.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 
 #include "storage/backup/backup_file.h"
 #include "storage/checkpoint/checkpoint_database.h"
+#include "storage/files.h"
 #include "storage/sqlite/failure.h"
 #include "storage/sqlite/pragmas.h"
 
@@ -30,13 +32,14 @@ class Target {
  public:
   explicit Target(const BackupOptions& options)
       : options_(options), checkpoint_(options.backup, options.tables, kNobody) {
-    checkpoint_.begin_shrinkable();  // a backup's feature level is above the first release's
+    // A backup's feature level is above the first release's.
+    if (!checkpoint_.state().applied) checkpoint_.begin_shrinkable();
     // A small batch of scattered rows can change many pages.
     checkpoint_.ask_before_growing([this] { return options_.go_on().has_value(); });
   }
 
   Result<void> add(RowChange row) {
-    bytes_ += bytes_of(row.cells);
+    bytes_ += bytes_of(row.cells) + row.value.bytes.size();
     batch_.push_back(std::move(row));
     return bytes_ < kBatchBytes ? Result<void>() : flush();
   }
@@ -50,7 +53,7 @@ class Target {
   Result<void> flush(Index applied = {}) {
     bytes_ = 0;
     checkpoint_.write(std::exchange(batch_, {}), {});
-    checkpoint_.commit(applied);
+    checkpoint_.commit(std::max(applied, checkpoint_.state().applied));
     checkpoint_.checkpoint_wal(WalCheckpoint::kPassive);
     return options_.go_on();
   }
@@ -152,6 +155,30 @@ Result<BackupFacts> write_backup(const BackupOptions& options, BackupContent& co
   Result<BackupFacts> facts = write_whole(options, content);
   if (!facts) remove_backup(options.backup);
   return facts;
+}
+
+Result<void> write_rows(const Location& checkpoint, const std::vector<TableDescription>& tables,
+                        Index applied, const std::function<Result<void>(const AddRow&)>& produce) {
+  const BackupOptions options{{}, kNobody, checkpoint, tables, [] { return Result<void>(); }};
+  try {
+    {
+      Target target(options);
+      auto written = produce([&target](RowChange row) { return target.add(std::move(row)); });
+      if (written) written = target.flush(applied);
+      if (!written) return written;
+      target.finish();
+    }
+    SystemFiles system_files;
+    Files& files = checkpoint.files != nullptr ? *checkpoint.files : system_files;
+    files.sync_directory(std::filesystem::path(checkpoint.path).parent_path().string());
+    return {};
+  } catch (const DiskFull&) {
+    remove_backup(checkpoint);
+    return fail(Errc::kStorage,
+                "not enough disk space to write \"" + checkpoint.path + "\"; free some space");
+  } catch (const StorageFailure& failure) {
+    return fail(failure.to_error());
+  }
 }
 
 }  // namespace holdfast::storage

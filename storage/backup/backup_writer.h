@@ -39,4 +39,12 @@ struct BackupOptions {
 /// kStorage, kCorrupt; then no backup is left. Thread: any; it takes seconds for a large state.
 Result<BackupFacts> write_backup(const BackupOptions& options, BackupContent& content);
 
+using AddRow = std::function<Result<void>(RowChange)>;
+
+/// Adds rows to a checkpoint that no data directory owns yet, and creates the checkpoint if it is missing.
+/// Durable when it returns, with its name. After an error or a crash, the file must be discarded.
+/// Errors: those of `produce`; kStorage.
+Result<void> write_rows(const Location& checkpoint, const std::vector<TableDescription>& tables,
+                        Index applied, const std::function<Result<void>(const AddRow&)>& produce);
+
 }  // namespace holdfast::storage

@@ -93,6 +93,20 @@ class EmptyStart(unittest.TestCase):
             self.assertNotIn("event=empty_start", cluster.log("n1"))
             self.assertEqual(cluster.ok("put", "new", "v")["revision"], 2)
 
+    def test_a_leftover_restore_option_does_not_discard_newer_backups(self) -> None:
+        with WithBackups(members=1) as cluster:
+            restore = ("--restore", cluster.dir / "old.backup")
+            cluster.ok("snapshot", "save", restore[1])
+            cluster.lose_data("n1")
+            cluster.restart(*WAIT, *restore)
+            cluster.write_and_back_up()
+            cluster.lose_data("n1")
+            cluster.start("n1")
+            self.assertEqual(cluster.servers["n1"].wait(PATIENCE), 2)
+            self.assertIn(str(cluster.backups("n1")[-1]), cluster.log("n1"))
+            cluster.restart(*restore)
+            self.assertIn("left over from an earlier restore", cluster.await_log("n1", "event=empty_start"))
+
     @background.case
     def test_one_member_with_backups_holds_back_the_others_until_the_restore(self) -> None:
         for kind in (WithBackups, AutomaticWithBackups):

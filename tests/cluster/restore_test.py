@@ -55,6 +55,19 @@ class Restored(Changing):
 
 
 class Backups(unittest.TestCase):
+    def test_revisions_fit_14_digits_unless_a_minimum_is_higher(self):
+        with Source(members=1) as source:
+            seen = source.ok("put", "colour", "blue")["revision"]
+            source.save()
+            for minimum, limit in ((0, 10**14), (0, 10**14), (5 * 10**13, 10**14), (3 * 10**15, 2**53)):
+                restored = Restored(source.backup)
+                restored.options += ["--restore-min-revision", minimum] if minimum else []
+                with restored:
+                    self.assertEqual(restored.run("get", "colour", text=True, must_succeed=True).out.strip(), b"blue")
+                    revision = restored.ok("put", "colour", "green")["revision"]
+                self.assertTrue(max(seen, minimum) < revision < limit, (seen, minimum, revision))
+                seen = revision
+
     def test_a_backup_made_under_load_founds_clusters_of_one_and_of_three(self):
         with Source() as source:
             source.fill()

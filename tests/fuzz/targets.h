@@ -31,6 +31,8 @@ void wal_scan(std::string_view bytes);
 void dns_query(std::string_view bytes);
 /// A filter of Consul's API, parsed for every endpoint and evaluated.
 void consul_filter(std::string_view bytes);
+/// A database of etcd, imported and loaded into a machine.
+void etcd_snapshot(std::string_view bytes);
 
 struct Target {
   const char* name;
@@ -50,6 +52,7 @@ std::vector<std::string> snapshot_rows_seeds();
 std::vector<std::string> wal_scan_seeds();
 std::vector<std::string> dns_query_seeds();
 std::vector<std::string> consul_filter_seeds();
+std::vector<std::string> etcd_snapshot_seeds();
 
 inline const std::vector<Target>& targets() {
   static const std::vector<Target> all = {
@@ -64,6 +67,7 @@ inline const std::vector<Target>& targets() {
       {"wal_scan", wal_scan, wal_scan_seeds},
       {"dns_query", dns_query, dns_query_seeds},
       {"consul_filter", consul_filter, consul_filter_seeds},
+      {"etcd_snapshot", etcd_snapshot, etcd_snapshot_seeds},
   };
   return all;
 }

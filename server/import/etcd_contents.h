@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "auth/auth_table.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "server/import/bolt_reader.h"
+
+namespace holdfast::server {
+
+/// What an import leaves out.
+struct ImportLosses {
+  static constexpr std::size_t kMaxListed = 20;
+
+  /// `subject` is "key", "user" and so on. `name` may be any bytes.
+  void add(std::string_view subject, std::string_view name, const std::string& reason);
+  /// One line, with at most kMaxListed entries.
+  std::string text() const;
+
+  std::size_t count = 0;
+  std::vector<std::string> listed;
+};
+
+struct EtcdMember {
+  std::string name;  ///< empty if the member never started
+  std::vector<std::string> peer_urls;
+};
+
+/// The current state in a snapshot of etcd.
+struct EtcdContents {
+  struct Key {
+    Extent record;  ///< an mvccpb.KeyValue
+    LeaseId lease;
+    std::size_t value_bytes = 0;
+  };
+
+  ReadExtent read;
+  Revision revision{1};
+  std::map<std::string, Key> keys;
+  std::map<LeaseId, milliseconds> lease_ttls;
+  auth::AuthTable auth;
+  std::vector<EtcdMember> voters;
+  ImportLosses losses;
+};
+
+/// Requires: `contents` is new.
+/// Errors: kCorrupt; kNotEnabled for an unknown version of etcd; kInvalidArgument if authentication cannot be
+/// enabled; those of `read`. The messages follow the name of the file.
+Result<void> read_etcd_contents(const ReadExtent& read, std::uint64_t size, EtcdContents& contents);
+
+}  // namespace holdfast::server
