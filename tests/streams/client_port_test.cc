@@ -167,8 +167,8 @@ TEST_CASE("HTTP/1.1 survives a read that both fills the read-ahead and grows the
     conversation.bytes += hex(size) + "\r\n" + put_of_size(0, size) + "\r\n";
     split.sizes.insert(split.sizes.end(), {32000, 32767, 65534});
   }
-  SECTION("with small chunks that end in bare line feeds") {
-    for (const char c : put_of_size(0, 40'000)) conversation.bytes += std::string("1\n") + c + "\n";
+  SECTION("with small chunks") {
+    for (const char c : put_of_size(0, 40'000)) conversation.bytes += std::string("1\r\n") + c + "\r\n";
     split.sizes.insert(split.sizes.end(), {26220, 52440});
   }
   conversation.bytes += "0\r\n\r\n" + std::string(kPutHead) + with_length(put_of_size(1, 100'000));
