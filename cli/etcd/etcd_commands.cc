@@ -188,7 +188,7 @@ Json stored_json(const client::KeyValue* entry) {
   if (entry == nullptr) return nullptr;
   return {{"bytes", entry->value.size()},
           {"mod_revision", entry->mod_revision},
-          {"lease", entry->lease ? Json(lease_text(entry->lease)) : Json()}};
+          {"lease", lease_text(entry->lease)}};
 }
 
 /// Counts all differences, and keeps the first `limit` of them.

@@ -1,199 +1,225 @@
-"""Runs the commands of docs/compatibility/etcd.md with Debian's etcd and etcdctl. The page's machines are directories on this machine."""
-import base64
+"""Follows docs/compatibility/etcd-migration.md with three etcd members: to Holdfast, and back."""
 import json
+import pathlib
+import re
+import shlex
 import signal
-import struct
-import subprocess
-import time
 import unittest
-import urllib.request
+import urllib.error
 
-import operating_test
-from cluster import PATIENCE, Running, eventually
-from operating_test import Machines, changed, named, steps
+import kubeadm
+from cluster import BIN, Running
+from migration_page import HAS_ETCDUTL, MEMBERS, PAGE, Site, commands, section
 
-PAGE = operating_test.PAGE.parents[1] / "compatibility/etcd.md"
-KEYS = 100
-# Far above 2^32, so adding 2^32 to Holdfast's revision is not enough to pass it.
-OLD_REVISION = 500_000_000_000
+SAVE, START, COMPARE, DEBIAN = "2. Save a snapshot", "3. Start Holdfast", "4. Compare the keys", "Debian's etcd service"
+COPY, USERS, SAVE_COPY, RAISE = "1. Copy the keys", "2. Recreate the users", "3. Compare and save", "4. Raise the revision and start etcd"
 COMPACTED = "required revision has been compacted"
-RESUMED, CURRENT = 1, 2  # watch ids
+NO_ETCDUTL = "raising etcd's revision needs etcdutl, which Debian 12 does not have; set ETCD_PROGRAMS"
+MAPS, EVENTS = "/api/v1/namespaces/default/configmaps", "/api/v1/namespaces/default/events"
+LISTS = (MAPS, EVENTS, "/api/v1/namespaces", "/api/v1/secrets", "/api/v1/services")
+# So that a member is elected soon after each of the many starts.
+QUICK = "--heartbeat-interval=50 --election-timeout=500"
 
 
-def section(title):
-    """The steps between a heading of the page and the next heading."""
-    found = steps(PAGE.read_text().split(f"# {title}\n")[1].split("\n##")[0])
-    assert found, f"the section {title} has no commands"
-    return found
+class Page(unittest.TestCase):
+    def test_the_tests_follow_every_section_that_has_commands(self) -> None:
+        titles = (SAVE, START, COMPARE, DEBIAN, COPY, USERS, SAVE_COPY, RAISE)
+        self.assertEqual([command for title in titles for command in commands(section(title))], commands(PAGE.read_text()))
 
 
-def stored_revision(revision):
-    """How etcd's database file encodes the first change of a revision."""
-    return struct.pack(">QcQ", revision, b"_", 0)
+class Kubernetes(unittest.TestCase):
+    def setUp(self) -> None:
+        self.site = self.enterContext(Site("https"))
+        kubeadm.start_etcd(self.site, QUICK)
+        self.api = kubeadm.ApiServer(self.site)
+
+    def create(self, name: str) -> None:
+        self.api.request("POST", MAPS, {"metadata": {"name": name}, "data": {"text": name * 100}})
+
+    def create_event(self, name: str) -> None:
+        """The key of an event has a lease."""
+        self.api.request("POST", EVENTS, {"metadata": {"name": name}, "involvedObject": {"kind": "ConfigMap", "namespace": "default"}})
+
+    def objects(self) -> dict[str, list[dict]]:
+        return {path: self.api.request("GET", path)["items"] for path in LISTS}
+
+    def version(self) -> str:
+        return self.api.request("GET", MAPS)["metadata"]["resourceVersion"]
+
+    def check_watch_recovers(self, old_version: str, new_name: str) -> None:
+        """As an informer does: the watch from the old version fails, and a watch from a new list receives changes."""
+        stale = self.api.request("GET", f"{MAPS}?watch=1&timeoutSeconds=20&resourceVersion={old_version}")
+        self.assertEqual((stale["type"], stale["object"]["code"]), ("ERROR", 410))
+        version = self.version()
+        self.assertGreater(int(version), int(old_version))
+        with self.api.open("GET", f"{MAPS}?watch=1&resourceVersion={version}") as watch:
+            self.create(new_name)
+            event = json.loads(watch.readline())
+        self.assertEqual((event["type"], event["object"]["metadata"]["name"]), ("ADDED", new_name))
+
+    def change_objects(self, listed_in_etcd: list[dict]) -> None:
+        """An update succeeds once with the resource version from etcd."""
+        changed = listed_in_etcd[0] | {"data": {"text": "changed in Holdfast"}}
+        path = f"{MAPS}/{changed['metadata']['name']}"
+        self.api.request("PUT", path, changed)
+        with self.assertRaisesRegex(urllib.error.HTTPError, "409") as conflict:
+            self.api.request("PUT", path, changed | {"data": {"text": "stale"}})
+        conflict.exception.close()
+        self.api.request("DELETE", f"{MAPS}?fieldSelector=metadata.name!={changed['metadata']['name']},metadata.name!=map-7")
+        self.create("created-in-holdfast")
+        self.create_event("in-holdfast")
+
+    def test_a_kubeadm_cluster_moves_to_holdfast_and_back(self) -> None:
+        self.api.start()
+        for number in range(20):
+            self.create(f"map-{number}")
+        self.api.request("POST", "/api/v1/namespaces/default/secrets", {"metadata": {"name": "binary"}, "data": {"key": "AP8A/w=="}})
+        self.create_event("in-etcd")
+        before, version = self.objects(), self.version()
+        self.api.stop()
+
+        self.site.follow(SAVE, START, COMPARE)
+        self.assertRegex(self.site.output, r"^etcd: (\d\d+) keys .*\nHoldfast: \1 keys .*\nno differences\n$")
+        self.api.start()
+        self.assertEqual(self.objects(), before)
+        self.check_watch_recovers(version, "watched-in-holdfast")
+        self.change_objects(before[MAPS])
+        before, version = self.objects(), self.version()
+        self.assertEqual([item["metadata"]["name"] for item in before[MAPS]], ["created-in-holdfast", "map-0", "map-7"])
+        self.api.stop()
+
+        self.site.follow(COPY, SAVE_COPY)
+        self.assertIn("no differences, 2 leased keys ignored", self.site.output)
+        with self.subTest("the last step"):
+            if not HAS_ETCDUTL:
+                self.skipTest(NO_ETCDUTL)
+            self.site.follow(RAISE)
+            self.api.start()
+            after = self.objects()
+            for objects in (before, after):
+                for item in sum(objects.values(), []):
+                    del item["metadata"]["resourceVersion"]
+            self.assertEqual(after, before | {EVENTS: []})
+            self.check_watch_recovers(version, "watched-in-etcd")
 
 
-class Moving(unittest.TestCase):
-    def setUp(self):
-        self.machines = Machines()
-        self.addCleanup(self.machines.close)
-        self.mirror = None
-        self.login = []
-        self.first_file = steps(operating_test.DEPLOYING.read_text())[0][1]
-        for name in ("n1", "n2", "n3", "n4"):
-            self.machines.write_file(name, named(self.first_file, name))
-        for name in ("n1", "n2", "n3"):
-            self.machines.service(name, "start")
-        self.start_old_etcd()
-        self.machines.type(None, "etcdctl --endpoints=n1.example:2379 endpoint health")
-        puts = "".join(f'put dir/{number} "value {number}"\n' for number in range(KEYS))
-        self.etcdctl("etcd", "txn", stdin=f"\n{puts}\n\n")
+class UsersAndLocks(unittest.TestCase):
+    def setUp(self) -> None:
+        self.site = site = self.enterContext(Site("https"))
+        kubeadm.start_etcd(site, f"{QUICK} --bcrypt-cost=4")
+        for _, command in commands(section(USERS)):
+            site.ok(site.etcdctl(command.split(" ", 2)[2]))
+        password = site.dir / "password"
+        password.write_text("PASSWORD\n")
+        site.clients.update(ETCDCTL_USER="root:PASSWORD", HOLDFAST_USER="root", HOLDFAST_PASSWORD_FILE=str(password))
+        site.etcd_login = f"--etcd-user root --etcd-password-file {password}"
 
-    def start_etcd(self):
-        client, peer = (self.machines.here(f"http://etcd.example:{port}") for port in ("2379", "2380"))
-        with open(self.machines.dir / "etcd.log", "wb") as log:
-            self.machines.services["etcd"] = subprocess.Popen(
-                ["etcd", "--data-dir", self.machines.dir / "etcd", "--listen-client-urls", client, "--advertise-client-urls", client,
-                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.machines.type(None, "etcdctl --endpoints=etcd.example:2379 endpoint health")
-
-    def start_old_etcd(self):
-        """etcd 3.4 has no command that raises its revision, so this renumbers the only change in its database file."""
-        self.start_etcd()
-        self.etcdctl("etcd", "put", "old", "key")
-        self.machines.service("etcd", "stop")
-        database = self.machines.dir / "etcd/member/snap/db"
-        database.write_bytes(database.read_bytes().replace(stored_revision(2), stored_revision(OLD_REVISION)))
-        self.start_etcd()
-        self.assertEqual(self.revision("etcd"), OLD_REVISION)
-
-    def command_line(self, machine, *words):
-        endpoint = self.machines.here(f"{machine}.example:2379")
-        return ["etcdctl", "--dial-timeout=30s", "--command-timeout=30s", f"--endpoints={endpoint}", *self.login, *words]
-
-    def etcdctl(self, machine, *words, stdin="", error=None):
-        """Returns the output. The command must succeed, or fail with `error` if that is given."""
-        done = subprocess.run(self.command_line(machine, *words), env=self.machines.environment, input=stdin, capture_output=True,
-                              text=True, timeout=60, check=False)
-        self.assertEqual(done.returncode != 0, error is not None, done)
-        if error:
-            self.assertIn(error, done.stderr)
+    def as_ana(self, words: str, error: str = "", password: str = "PASSWORD") -> str:
+        done = self.site.run(self.site.etcdctl(words), ETCDCTL_USER=f"ana:{password}")
+        self.assertEqual(done.returncode != 0, bool(error), done)
+        self.assertIn(error, done.stderr)
         return done.stdout
 
-    def read(self, machine, *words):
-        return json.loads(self.etcdctl(machine, "get", *words, "--write-out=json"))
+    def lock(self) -> Running:
+        environment = self.site.shells["n1"] | self.site.clients | {"ETCDCTL_USER": "ana:PASSWORD"}
+        process = Running(self.site.etcdctl("lock --ttl=300 shop/lock").split(), environment)
+        self.addCleanup(process.close)
+        return process
 
-    def revision(self, machine):
-        return self.read(machine, "old")["header"]["revision"]
+    def check_permissions(self) -> None:
+        self.as_ana("put shop/open yes")
+        self.as_ana("get private", error="permission denied")
+        self.as_ana("get shop/open", error="authentication failed", password="wrong")
+        self.assertIn("permission denied", self.site.run(self.site.etcdctl("get shop/open"), ETCDCTL_USER="").stderr)
 
-    def follow(self, *titles):
-        for title in titles:
-            for what, content in section(title):
-                if what == "file":
-                    for name in content[0].removeprefix("# ").split(", "):
-                        self.machines.write_file(name, changed(self.machines.files[name], content[1:]))
-                else:
-                    self.type(what, content)
+    def check_lock_is_handed_over(self, holder: Running, held: dict) -> Running:
+        """Returns: the next holder."""
+        waiter = self.lock()
+        self.site.await_condition(lambda: self.site.read("shop/lock/ --prefix")["count"] == 2, "the second client waits")
+        self.assertIn(held, self.site.read("shop/lock/ --prefix")["kvs"])
+        self.assertFalse(waiter.has_output())
+        holder.send(signal.SIGINT)
+        self.assertEqual(holder.end(60), 0, holder.errors())
+        self.assertGreater(self.site.read(waiter.line(60))["kvs"][0]["create_revision"], held["create_revision"])
+        return waiter
 
-    def type(self, machine, command):
-        if "make-mirror" in command:
-            self.mirror = Running(self.machines.here(command).split(), self.machines.environment)
-            self.addCleanup(self.mirror.close)
-            eventually(lambda: self.read("n1", "dir/", "--prefix").get("count") == KEYS, "the keys are copied", 60)
-            self.etcdctl("etcd", "del", "dir/1", "--prefix")
-            self.etcdctl("etcd", "put", "dir/2", "changed meanwhile")
-            return
-        self.machines.type(machine, command)
-        if command.endswith("auth enable"):
-            self.login = ["--user=root:PASSWORD"]
-        if command.endswith("get moved"):
-            eventually(lambda: self.etcdctl("n1", "get", "moved") == "moved\nyes\n", "the marker is copied", 60)
-            self.mirror.send(signal.SIGINT)
-            self.mirror.end()
-        if command.endswith("member list"):
-            def is_a_voter():
-                lines = self.etcdctl("n1", "member", "list").splitlines()
-                return any(", started, n4, " in line and line.endswith(", false") for line in lines)
-            eventually(is_a_voter, "n4 has become a voter", 60)
+    def check_old_watch_fails(self, revision: int) -> None:
+        for member in MEMBERS:
+            self.assertIn(COMPACTED, self.site.run(self.site.etcdctl(f"watch shop/ --prefix --rev={revision + 1}", member)).stderr)
 
-    def raise_revision(self):
-        began = int(time.time())
-        self.follow("Raise the revision")
-        self.assertIn(self.revision("n1") // 2**20, range(began, int(time.time()) + 1))
+    def test_users_and_a_held_lock_move_to_holdfast_and_the_users_move_back(self) -> None:
+        site = self.site
+        for key in ("private", "shop/changed", "shop/deleted"):
+            site.ok(site.etcdctl(f"put {key} etcd"))
+        holder = self.lock()
+        held = site.read(holder.line(60))
+        site.follow(SAVE, START, COMPARE)
+        self.check_permissions()
+        self.check_old_watch_fails(held["header"]["revision"])
+        holder = self.check_lock_is_handed_over(holder, held["kvs"][0])
+        self.as_ana("put shop/changed Holdfast")
+        self.as_ana("del shop/deleted")
 
-    def check_clients_recover(self):
-        """A client that resumes from etcd's last revision gets an error from every member, lists again, and receives new events."""
-        self.assertEqual(self.etcdctl("n1", "get", "", "--prefix"), self.etcdctl("etcd", "get", "", "--prefix"))
-        last = self.revision("etcd")
-        for member in ("n1", "n2", "n3"):
-            self.etcdctl(member, "get", "dir/", "--prefix", f"--rev={last}", error=COMPACTED)
-            for watched in (["dir/", "--prefix"], ["dir/2"], ["missing"]):
-                self.etcdctl(member, "watch", *watched, f"--rev={last + 1}", error=COMPACTED)
-        seen = self.read("etcd", "dir/2")["kvs"][0]["mod_revision"]
-        self.assertEqual(self.etcdctl("n1", "txn", stdin=f'mod("dir/2") = "{seen}"\n\nput dir/2 stale\n\n\n'), "FAILURE\n")
+        holder.close()  # Its key remains until the lease expires.
+        revision = site.read("private")["header"]["revision"]
+        site.follow(COPY, USERS, SAVE_COPY)
+        self.assertRegex(site.output, r"^etcd: 3 keys .*\nHoldfast: 4 keys .*\nno differences, 1 leased key ignored\n$")
+        with self.subTest("the last step"):
+            if not HAS_ETCDUTL:
+                self.skipTest(NO_ETCDUTL)
+            site.follow(RAISE)
+            self.assertEqual(self.as_ana("get shop/ --prefix").split(), ["shop/changed", "Holdfast", "shop/open", "yes"])
+            self.check_permissions()
+            self.check_old_watch_fails(revision)
+            self.assertGreater(site.read(self.lock().line(60))["kvs"][0]["create_revision"], revision)
 
-        listed = self.read("n2", "dir/", "--prefix")["header"]["revision"]
-        watch = Running(self.command_line("n2", "watch", "dir/", "--prefix", f"--rev={listed + 1}"), self.machines.environment)
-        self.addCleanup(watch.close)
-        self.etcdctl("n1", "put", "dir/new", "event")
-        self.assertEqual([watch.line() for _ in range(3)], ["PUT", "dir/new", "event"])
 
-    def check_resumed_watch_is_silent(self):
-        """Without the restore, a watch that resumes from etcd's revision opens and misses a write that a current watch receives."""
-        key = base64.b64encode(b"probe").decode()
-        starts = {RESUMED: self.revision("etcd") + 1, CURRENT: 0}
-        body = "".join(json.dumps({"create_request": {"key": key, "watch_id": watch, "start_revision": start}})
-                       for watch, start in starts.items())
-        with urllib.request.urlopen(self.machines.here("http://n1.example:2379/v3/watch"), body.encode(), PATIENCE) as stream:
-            def receive():
-                message = json.loads(stream.readline())["result"]
-                return int(message["watch_id"]), [field for field in ("created", "canceled", "events") if message.get(field)]
-            self.assertEqual([receive(), receive()], [(RESUMED, ["created"]), (CURRENT, ["created"])])
-            for write in (["put", "probe", "value"], ["del", "probe"]):
-                self.etcdctl("n1", *write)
-                self.assertEqual(receive(), (CURRENT, ["events"]))
+class Debian(unittest.TestCase):
+    def start_service(self, site: Site, name: str, override: str = "") -> None:
+        """Starts the package's unit as systemd would, with the package's /etc/default/etcd and the member's lines after it."""
+        unit = site.here(pathlib.Path("/lib/systemd/system/etcd.service").read_text() + override, name).replace("%H", name)
+        defaults = pathlib.Path("/etc/default/etcd").read_text() + f"""
+ETCD_LISTEN_CLIENT_URLS="{site.url(name)}"
+ETCD_ADVERTISE_CLIENT_URLS="{site.url(name)}"
+ETCD_LISTEN_PEER_URLS="{site.url(name, 2380)}"
+ETCD_INITIAL_ADVERTISE_PEER_URLS="{site.url(name, 2380)}"
+ETCD_INITIAL_CLUSTER="{site.member_list()}"
+ETCD_INITIAL_CLUSTER_STATE="new"
+ETCD_INITIAL_CLUSTER_TOKEN="etcd-cluster"
+DAEMON_ARGS="{QUICK}"
+"""
+        assignments = re.findall(r"^Environment=(.*)", unit, re.M) + shlex.split(defaults, comments=True)
+        command = re.findall(r"^ExecStart=(.*)", unit, re.M)[-1].replace("/usr/bin/holdfastd", str(BIN / "holdfastd"))
+        site.start(name, command, dict(assignment.split("=", 1) for assignment in assignments))
 
-    def check_only_administrators_compact(self):
-        before = self.revision("n1")
-        self.etcdctl("n1", "put", "shop/other", "value")
-        compaction = ["compaction", str(self.revision("n1"))]
-        self.etcdctl("n1", "--user=ana:PASSWORD", *compaction, error="permission denied")
-        self.assertEqual(self.etcdctl("n1", "get", "dir/new", f"--rev={before}"), "dir/new\nevent\n")
-        self.etcdctl("n1", *compaction)
-        self.etcdctl("n1", "get", "dir/new", f"--rev={before}", error=COMPACTED)
+    def test_the_service_runs_holdfast_with_etcds_defaults_file(self) -> None:
+        site = self.enterContext(Site("http"))
+        for name in MEMBERS:
+            self.start_service(site, name)
+        site.await_members()
+        site.ok(site.etcdctl("put color blue"))
+        before = site.read("color")["kvs"]
+        site.follow(SAVE)
+        override = re.findall(r"```ini\n(.*?)```", section(DEBIAN), re.S)[0]
+        for name in MEMBERS:
+            self.start_service(site, name, override)
+        site.await_members()
+        self.assertEqual([site.read("color", name)["kvs"] for name in MEMBERS], [before] * 3)
+        status = json.loads(site.ok(f"holdfast --endpoints {site.url('n1')} status -o json"))
+        self.assertEqual(sorted(member["name"] for member in status["members"]), list(MEMBERS))
 
-    def check_backup_restores_keys_and_users(self):
-        options = [line for line in named(self.first_file, "n5") if not line.startswith(("name =", "cluster ="))]
-        saved = self.machines.dir / "etcdctl.backup"
-        self.machines.write_file("n5", ['name = "n5"', f'restore = "{saved}"', *options])
-        self.machines.service("n5", "start")
-        self.machines.type(None, "etcdctl --endpoints=n5.example:2379 --user=ana:PASSWORD get shop/open")
-        self.assertEqual(self.machines.last.stdout, "shop/open\nyes\n")
-        self.assertEqual(self.etcdctl("n5", "get", "dir/2"), "dir/2\nchanged meanwhile\n")
+        site.ok(site.etcdctl("put color red"))
+        site.stop("n1")
+        self.start_service(site, "n1", override)
+        site.await_members()
+        self.assertEqual(site.ok(site.etcdctl("get color")), "color\nred\n", "a restart must not read the snapshot again")
 
-    def test_the_page_moves_a_cluster_and_operates_it(self):
-        moving = ["Copy the keys", "Switch the clients"]
-        operating = ["Migrate users and roles", "Add a member", "Take a backup"]
-        followed = [step for title in ("Raise the revision", *moving, *operating) for step in section(title)]
-        self.assertEqual(followed, steps(PAGE.read_text()), "the test must run every step of the page, in order")
-
-        self.raise_revision()
-        self.follow(*moving)
-        oldest = min(entry["create_revision"] for entry in self.read("n1", "", "--prefix")["kvs"])
-        self.assertGreater(oldest, self.revision("etcd"))
-        self.check_clients_recover()
-        self.follow(*operating)
-        self.check_only_administrators_compact()
-        self.check_backup_restores_keys_and_users()
-
-    def test_clients_are_stuck_without_the_restore_and_a_late_restore_repairs_the_copy(self):
-        self.follow("Copy the keys", "Switch the clients")
-        self.check_resumed_watch_is_silent()
-        with self.assertRaisesRegex(AssertionError, "required revision is a future revision"):
-            self.check_clients_recover()
-        self.raise_revision()
-        self.check_clients_recover()
-        self.assertLess(self.read("n1", "dir/2")["kvs"][0]["mod_revision"], OLD_REVISION)
+        for name in MEMBERS:
+            site.stop(name)
+        for name in MEMBERS:
+            self.start_service(site, name)
+        site.await_members()
+        self.assertEqual(site.read("color")["kvs"], before, "etcd's own files are unchanged")
 
 
 if __name__ == "__main__":

@@ -81,7 +81,7 @@ class Transfer(unittest.TestCase):
         report = self.report("compare", "--limit", "1", status=1)
         self.assertEqual((report["etcd"], report["different"], report["more"]), ({"revision": 3, "keys": 8}, 8, True))
         self.assertEqual(report["differences"], [{"key": "a/etcd", "kind": "only_in_etcd", "holdfast": None,
-                                                  "etcd": {"bytes": 1, "mod_revision": 2, "lease": None}}])
+                                                  "etcd": {"bytes": 1, "mod_revision": 2, "lease": ""}}])
         self.assertRegex(self.run_command("compare", status=1).stdout, r"\nb/lease +different lease +1 B, lease 0+7 +1 B\n")
         self.assertIn("no differences", self.run_command("compare", "--prefix", "a/same").stdout)
         self.assertIn("no key starts with typo", self.run_command("compare", "--prefix", "typo").stderr)
