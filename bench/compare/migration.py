@@ -93,7 +93,8 @@ def main() -> int:
     exit_on_sigterm()
     programs = options.bin.resolve()
     try:
-        with Migrating(programs, options.scratch, 3, options.etcd) as cluster, Etcd(programs, options.scratch, 1, options.etcd) as empty:
+        cluster, empty = Migrating(programs, options.scratch, 3, options.etcd), Etcd(programs, options.scratch, 1, options.etcd)
+        with cluster, empty:
             seconds = measure(cluster, empty, options.mib * 2**20 // options.value_size, options.value_size)
     except (Failed, OSError) as error:
         print(f"migration.py: {error}", file=sys.stderr)
