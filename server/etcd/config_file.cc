@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
+#include <cmath>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -61,6 +64,16 @@ std::string scalar_text(const yaml_node_t& node) {
   return is_null ? "" : text;
 }
 
+/// Helm writes a large integer in the form 1.048576e+07.
+std::string without_exponent(const std::string& text) {
+  double number = 0;
+  const char* const end = text.data() + text.size();
+  const bool is_integer = text.find("e+") != std::string::npos &&
+                          std::from_chars(text.data(), end, number).ptr == end && number >= 1 &&
+                          number < 1e18 && number == std::floor(number);
+  return is_integer ? std::to_string(static_cast<std::uint64_t>(number)) : text;
+}
+
 /// The file has the booleans of YAML 1.1, and a duration without a unit is in nanoseconds.
 std::string as_flag_value(const Flag& flag, const std::string& text) {
   const std::string word = lower_case(text);
@@ -106,6 +119,9 @@ class ConfigReader {
   Result<void> read_value(const std::string& section, const std::string& key, const yaml_node_t& value) {
     const std::string name = (section.empty() ? "" : section + ".") + abbreviated(key);
     const Flag* const flag = flag_of_key(section, key);
+    // Ignoring this key would start an empty cluster.
+    if (key == "restore")
+      return invalid_at(value, "restore is not a key of etcd; pass --restore FILE or set HOLDFAST_RESTORE");
     if (flag == nullptr) {
       ignored_.push_back(name + " in " + path_);
       return {};
@@ -123,7 +139,7 @@ class ConfigReader {
       text = "{...}";
     }
     if (text.empty()) return {};
-    return set_flag(*flag, {name + " in " + path_, as_flag_value(*flag, text)}, settings_);
+    return set_flag(*flag, {name + " in " + path_, as_flag_value(*flag, without_exponent(text))}, settings_);
   }
 
   const std::string& path_;

@@ -1,9 +1,11 @@
 #include "server/import/etcd_auth.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
-#include "base/limits.h"
 #include "rpc/etcd/api/users.pb.h"
 #include "server/import/bcrypt.h"
 #include "state/operations/change_auth.h"
@@ -39,11 +41,9 @@ Right right_of(const authpb::Permission& permission) {
           permission.range_end().empty() ? key + zero : permission.range_end()};
 }
 
-Result<void> import_role(const BoltReader::Record& record, EtcdContents& contents) {
+Result<void> import_role(const std::string& name, const std::string& record, EtcdContents& contents) {
   authpb::Role role;
-  if (!role.ParseFromArray(record.value.data(), static_cast<int>(record.value.size())))
-    return damaged_snapshot("a role cannot be parsed");
-  const std::string name(record.key);
+  if (!role.ParseFromString(record)) return damaged_snapshot("a role cannot be parsed");
   if (!import_change("role", {AuthAction::kAddRole, name}, contents)) return {};
   for (const authpb::Permission& permission : role.keypermission()) {
     // etcd sorts the empty key after all others, so its range is empty. Here the range would start at the
@@ -59,11 +59,9 @@ Result<void> import_role(const BoltReader::Record& record, EtcdContents& content
   return {};
 }
 
-Result<void> import_user(const BoltReader::Record& record, EtcdContents& contents) {
+Result<void> import_user(const std::string& name, const std::string& record, EtcdContents& contents) {
   authpb::User user;
-  if (!user.ParseFromArray(record.value.data(), static_cast<int>(record.value.size())))
-    return damaged_snapshot("a user cannot be parsed");
-  const std::string name(record.key);
+  if (!user.ParseFromString(record)) return damaged_snapshot("a user cannot be parsed");
   std::string hash = user.options().no_password() ? "" : user.password();
   if (!hash.empty() && !is_supported_bcrypt(hash)) {
     contents.losses.add("the password of user", name,
@@ -77,27 +75,37 @@ Result<void> import_user(const BoltReader::Record& record, EtcdContents& content
   return {};
 }
 
+/// The limits on the numbers of users and roles must not exclude root.
+Result<void> import_root_first(BoltReader& bolt, const std::string& bucket, decltype(import_user)* import_one,
+                               EtcdContents& contents) {
+  std::vector<std::pair<std::string, std::string>> records;
+  auto imported = bolt.visit_once(bucket, [&records](const BoltReader::Record& record) {
+    records.emplace_back(record.key, record.value);
+    return Result<void>();
+  });
+  std::ranges::stable_partition(records, [](const auto& record) { return record.first == auth::kRoot; });
+  for (const auto& [name, record] : records) {
+    if (imported) imported = import_one(name, record, contents);
+  }
+  return imported;
+}
+
 }  // namespace
 
 Result<void> read_etcd_auth(BoltReader& bolt, EtcdContents& contents) {
-  using Record = BoltReader::Record;
   bool is_enabled = false;
-  auto read = bolt.visit_once("auth", [&is_enabled](const Record& record) {
+  auto read = bolt.visit_once("auth", [&is_enabled](const BoltReader::Record& record) {
     if (record.key == "authEnabled") is_enabled = record.value != std::string_view("\0", 1);
     return Result<void>();
   });
-  if (read)
-    read = bolt.visit_once("authRoles", [&](const Record& record) { return import_role(record, contents); });
-  if (read)
-    read = bolt.visit_once("authUsers", [&](const Record& record) { return import_user(record, contents); });
+  if (read) read = import_root_first(bolt, "authRoles", import_role, contents);
+  if (read) read = import_root_first(bolt, "authUsers", import_user, contents);
   if (!read || !is_enabled) return read;
   // This is never a mere loss, because the cluster would be open to everybody.
   if (apply_valid({AuthAction::kEnable, std::string(auth::kRoot)}, contents)) return {};
   return fail(Errc::kInvalidArgument,
-              "has authentication enabled, but its user root with the role root is missing or comes after "
-              "the first " +
-                  std::to_string(limits::kMaxUsers) +
-                  " users; correct the users in etcd, and save another snapshot");
+              "has authentication enabled, but no user root with the role root; correct the users in etcd, "
+              "and save another snapshot");
 }
 
 }  // namespace holdfast::server

@@ -9,7 +9,9 @@
 #include <memory>
 #include <system_error>
 
+#include "base/digest.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "tls/sha256.h"
 
 namespace holdfast::server {
@@ -62,6 +64,19 @@ class UnchangedFile {
 bool is_etcd_snapshot(const std::filesystem::path& path) {
   const auto magic = UnchangedFile(path).read({16, 4});
   return magic && *magic == "\xED\xDA\x0C\xED";
+}
+
+std::string stated_checksum(const std::filesystem::path& path) {
+  const UnchangedFile file(path);
+  if (file.size() % kSectorBytes != tls::Sha256::kBytes) return "";
+  return file.read({file.size() - tls::Sha256::kBytes, tls::Sha256::kBytes}).value_or("");
+}
+
+std::string etcd_database_mark(const std::filesystem::path& path) {
+  constexpr std::size_t kMaxMetaPagesBytes = 128 * limits::kKiB;
+  const UnchangedFile file(path);
+  const auto bytes = file.read({0, std::min<std::size_t>(file.size(), kMaxMetaPagesBytes)});
+  return bytes ? hex(Digest().add(*bytes).value(), 16) : "";
 }
 
 Result<SnapshotFile> open_etcd_snapshot(const std::filesystem::path& path) {

@@ -49,6 +49,7 @@ Result<void> found(Disk& disk) {
     if (!restored) return fail(restored.error());
     checkpoint = *std::move(restored);
   }
+  if (auto recorded = record_etcd_data(*disk.directory); !recorded) return recorded;
   if (auto set = disk.log->set_identity(disk.identity, checkpoint); !set) return set;
   disk.identity = *disk.log->identity();
   return disk.directory->remove_file(storage::kNewClusterFile);  // if that was the backup
@@ -94,6 +95,8 @@ Result<void> identify(Disk& disk, const Options& options, const FirstBoot& first
   const auto is_copy = is_marked_as_copy(*disk.directory, disk.identity);
   if (!is_copy) return fail(is_copy.error());
   if (*is_copy) return fail(Errc::kMemberExists, copy_explanation(*disk.directory, disk.identity));
+  if (auto current = check_import_is_current(options, disk.identity, *disk.directory); !current)
+    return current;
   if (!options.restore.empty()) {
     logging.write(
         LogLevel::kInfo, "restore_ignored",

@@ -2,6 +2,7 @@
 import base64
 import json
 import os
+import shutil
 import subprocess
 import unittest
 import urllib.error
@@ -150,3 +151,14 @@ class Import(unittest.TestCase):
             cluster.kill("n1")
         self.assertEqual(files(), before)
         self.assertIn(b"holdfastd --restore", cluster.run("snapshot", "show", self.snapshot, text=True).err)
+
+        # The operator goes back to etcd, and later tries again.
+        self.etcd.start()
+        self.change("put a 2", f"snapshot save {self.snapshot}")
+        self.etcd.stop()
+        for options, advice in (([], "etcd has run in the data directory"), (["--restore", self.snapshot], "is not the snapshot")):
+            cluster.options = same + options
+            cluster.start("n1")
+            self.assertEqual(cluster.servers["n1"].wait(PATIENCE), 2)
+            self.assertIn(advice, cluster.log("n1"))
+            shutil.rmtree(directory / "member", ignore_errors=True)

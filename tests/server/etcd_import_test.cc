@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "server/import/bcrypt.h"
+#include "server/memory_budget.h"
 #include "server/start/boot.h"
+#include "state/memory_use.h"
 #include "tests/catch.h"
 #include "tests/server/bolt_builder.h"
 #include "tests/server/scratch.h"
@@ -14,8 +16,8 @@
 namespace holdfast::server {
 namespace {
 
-// From the test vectors of crypt_blowfish, which are in the public domain. The password is "U*U".
-constexpr const char* kBcryptVector = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW";
+// The hash of the password "U*U".
+constexpr const char* kBcryptVector = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
 
 struct Import {
   Import() {
@@ -116,6 +118,23 @@ TEST_CASE_METHOD(Import, "whatever cannot be imported is named, and left out onl
         auth::Rights{{Right::Kind::kKeys, Right::kRead, "a", std::string("a\0", 2)}});
   CHECK(table.users().size() == 1);
   CHECK(table.find(table.id_of("dear"))->password_hash.empty());
+}
+
+TEST_CASE_METHOD(Import, "the limit on roles never leaves out root") {
+  for (std::size_t i = 0; i < limits::kMaxRoles; ++i) etcd.add_role("r" + std::to_string(i), {});
+  etcd.add_role("root", {});
+  CHECK_THAT(rejection(), Catch::Contains("role \"r999\"") && !Catch::Contains("root"));
+}
+
+TEST_CASE_METHOD(Import, "a snapshot above the memory quota is rejected with a limit that is enough") {
+  for (int i = 0; i < 12; ++i) etcd.put(i + 2, std::to_string(i), std::string(limits::kMiB, 'v'));
+  options.max_memory = 32 * limits::kMiB;
+  const std::string message = rejection();
+  const std::size_t number = message.find("at least ");
+  REQUIRE(number != std::string::npos);
+  options.max_memory = std::stoull(message.substr(number + 9)) * limits::kMiB;
+  CHECK(state::memory_use(imported().tables()).total() <=
+        choose_memory_budget(options.max_memory, {}).limit.quota_bytes);
 }
 
 TEST_CASE_METHOD(Import, "an import never turns authentication off") {

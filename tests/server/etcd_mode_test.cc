@@ -84,6 +84,10 @@ TEST_CASE("etcd's file replaces its flags and variables, but not Holdfast's opti
   check_rejected({"--config-file", scratch.write("cn.yml", "peer-transport-security:\n  allowed-cn: [a]\n")},
                  "allowed-cn");
   check_rejected({"--config-file", scratch.write("merge.yml", "<<: {name: a}\n")}, "merge keys");
+  check_rejected({"--config-file", scratch.write("restore.yml", "restore: snapshot\n")},
+                 "pass --restore FILE");
+  CHECK(accepted({"--config-file", scratch.write("helm.yml", "election-timeout: 1.5e+03\n")})
+            .options.election_timeout == milliseconds(1500));
 }
 
 TEST_CASE("an unsupported security or bootstrap flag of etcd stops the start") {

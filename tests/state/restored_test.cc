@@ -69,8 +69,8 @@ TEST_CASE_METHOD(Backup, "the numbers of a restored cluster go on far above thos
 }
 
 TEST_CASE("a restore keeps revisions below 10^14, and a later restore of the backup starts higher") {
-  constexpr std::int64_t kYear = 365 * 86'400;
-  constexpr std::int64_t kSaved = kMade + 40 * kYear;
+  static constexpr std::int64_t kYear = 365 * 86'400;
+  static constexpr std::int64_t kSaved = kMade + 40 * kYear;
   // The second backup comes from a cluster that was restored just before. An import has no time.
   const auto [revision, made] =
       GENERATE(std::pair<std::int64_t, std::int64_t>(100, kSaved),
