@@ -83,7 +83,8 @@ Result<void> import_root_first(BoltReader& bolt, const std::string& bucket, decl
     records.emplace_back(record.key, record.value);
     return Result<void>();
   });
-  std::ranges::stable_partition(records, [](const auto& record) { return record.first == auth::kRoot; });
+  std::stable_partition(records.begin(), records.end(),
+                        [](const auto& record) { return record.first == auth::kRoot; });
   for (const auto& [name, record] : records) {
     if (imported) imported = import_one(name, record, contents);
   }
