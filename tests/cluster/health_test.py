@@ -54,7 +54,8 @@ class Health(unittest.TestCase):
         cluster.start("n1")
         here = cluster.endpoint("n1")
         cluster.ok("health", "--alive", endpoints=here)
-        eventually(lambda: b"holdfast health lists" in cluster.run("status", "--timeout", "1s", endpoints=here).err, "status gives the hint")
+        eventually(lambda: b"holdfast health lists" in cluster.run("status", "--timeout", "1s", endpoints=here).err,
+                   "status gives the hint")
         self.assertIn("n2, n3", self.health(cluster, here, options=SHORT_WAIT)[1][here]["waits_for_founders"])
 
     def test_without_a_leader_a_member_is_alive_and_not_healthy(self):
