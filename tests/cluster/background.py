@@ -52,7 +52,10 @@ class Process(unittest.TestCase):
             self.output.seek(0)
             text = self.output.read()
         skips = [line.split(": ", 2)[2] for line in text.splitlines() if line.startswith("skipped: ")]
-        self.assertIn(status, (0, SKIPPED), text)
+        if status not in (0, SKIPPED):
+            # A report may show only the first lines, so the traceback goes before the members' logs.
+            logs, _, failure = text.partition(unittest.TextTestResult.separator1)
+            self.fail(f"exit status {status}{failure}\n{logs}")
         if skips:
             self.skipTest(skips[0])
 

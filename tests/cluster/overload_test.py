@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import json
+import re
 import resource
 import select
 import signal
@@ -52,12 +53,16 @@ class Overload(unittest.TestCase):
         self.assertEqual(response.status, 200, result)
         return result
 
+    def rejections(self):
+        return int(re.search(rb'holdfast_overload_rejections_total{reason="connections"} (\d+)', self.send("/metrics").read())[1])
+
     def test_streams_and_idle_connections_cannot_take_the_reserve(self):
         self.start("--max-connections", "200")
         lease = self.call("leases/grant", ttlMs=600_000)["lease"]
-        for _ in range(181):
-            if self.send("/v1/config/watch", {"range": {"key": "a"}}).status != 200:
-                break
+        self.link.close()  # Only streams fill the member, because it may close an idle connection at any time.
+        for _ in range(180):
+            eventually(lambda: self.send("/v1/config/watch", {"range": {"key": "a"}}).status == 200, "a stream is admitted")
+        rejected = self.rejections()
         poll = {"call": {"wait": {"after": 1}}, "get": {"range": {"key": "a"}}}
         acquire = {"acquire": {"lock": "a", "lease": lease, "queue": True}}
         for method, body in {"streams/watch": WATCH, "config/get": poll, "streams/acquire": acquire, "locks/acquire": acquire}.items():
@@ -70,7 +75,7 @@ class Overload(unittest.TestCase):
         self.assertEqual(next_event(claims, "claims")["claims"], [])
         for _ in range(40):
             self.assertEqual(json.load(self.send("/v1/leases/keepAlive", {"leases": [lease]}))["ended"], [])
-        self.assertIn(b'holdfast_overload_rejections_total{reason="connections"} 6\n', self.send("/metrics").read())
+        self.assertEqual(self.rejections(), rejected + 5)
         self.assertEqual(self.send("/v1/locks/enqueue", acquire).status, 503)
 
     @background.case

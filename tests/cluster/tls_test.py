@@ -1,4 +1,6 @@
 """TLS on both ports of whole clusters: the first one, one that moves there, certificates that change, members that come."""
+import http.client
+import json
 import os
 import pathlib
 import shlex
@@ -10,7 +12,7 @@ import unittest
 
 import background
 from changing import Changing
-from cluster import BIN, PATIENCE, Cluster, connections, eventually
+from cluster import BIN, PATIENCE, Cluster, eventually
 from load import Load, stored
 
 load_tests = background.load_tests
@@ -119,10 +121,8 @@ class Certificates(unittest.TestCase):
     def test_new_files_are_used_without_a_restart_and_open_connections_stay(self):
         with Cluster(tls=True) as cluster:
             me = cluster.certs("me", "client")
-            mine = ("--certs", me)
-            watch = cluster.spawn("watch", "k", options=("-o", "json", *mine))
-            eventually(lambda: cluster.ok("put", "k", "begun") and watch.has_output(), "the watch has begun")
-            opened = connections(watch.pid, cluster.client_ports)
+            first = cluster.ok("put", "k", "first")["revision"]
+            watches = [self.watch(cluster, name, me, first) for name in cluster.names]
 
             for name in cluster.names:
                 self.cert(cluster, "member", name)
@@ -131,16 +131,25 @@ class Certificates(unittest.TestCase):
             self.cert(cluster, "revoke", "me")
             for name in cluster.names:
                 def refused():
-                    done = cluster.run("get", "k", endpoints=cluster.endpoint(name), options=(*mine, "--timeout", "1s"))
+                    done = cluster.run("get", "k", endpoints=cluster.endpoint(name), options=("--certs", me, "--timeout", "1s"))
                     return done.status == 3 and "revoked" in done.err.decode()
                 eventually(refused, f"{name} refuses who was revoked")
 
             last = cluster.ok("put", "k", "last")["revision"]
-            seen = [watch.json()["mod_revision"]]
-            while seen[-1] < last:
-                seen.append(watch.json()["mod_revision"])
-            self.assertEqual(seen, list(range(seen[0], last + 1)), "nothing was left out")
-            self.assertEqual(connections(watch.pid, cluster.client_ports), opened)
+            for revisions in watches:
+                self.assertEqual([next(revisions), next(revisions)], [first, last])
+
+    def watch(self, cluster, name, certs, revision):
+        """Returns the revisions that one connection delivers. An SDK would replace the connection after any stall."""
+        context = ssl.create_default_context(cafile=certs / "ca.pem")
+        context.load_cert_chain(certs / "cert.pem", certs / "key.pem")
+        link = http.client.HTTPSConnection(cluster.endpoint(name), timeout=PATIENCE, context=context)
+        self.addCleanup(link.close)
+        link.request("POST", "/v1/config/watch", json.dumps({"range": {"key": "k"}, "startRevision": revision}))
+        response = link.getresponse()
+        self.assertEqual(response.status, 200)
+        events = (json.loads(line.removeprefix(b"data: ")) for line in response if line.startswith(b"data: "))
+        return (change["entry"]["modRevision"] for event in events for change in event.get("changes", ()))
 
     def cert(self, cluster, *words):
         done = cluster.run("cert", *words, "--dir", cluster.dir / "certs")
