@@ -6,7 +6,9 @@ import socket
 import subprocess
 import threading
 import unittest
+import urllib.error
 import urllib.request
+from collections.abc import Callable
 from typing import Any
 
 from cluster import BIN, free_ports
@@ -19,8 +21,9 @@ def encoded(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-def call(address: str, path: str, **request: Any) -> Any:
-    with urllib.request.urlopen(f"http://{address}/v3/{path}", json.dumps(request).encode(), 60) as response:
+def call(address: str, path: str, token: str = "", **request: Any) -> Any:
+    post = urllib.request.Request(f"http://{address}/v3/{path}", json.dumps(request).encode(), {"Authorization": token} if token else {})
+    with urllib.request.urlopen(post, timeout=60) as response:
         return json.load(response)
 
 
@@ -30,8 +33,8 @@ def put(address: str, entries: dict[bytes, bytes], lease: int = 0) -> None:
         call(address, "kv/txn", success=puts[first:first + 128])
 
 
-def relay(listener: socket.socket, address: str, limit: int) -> None:
-    """Forwards one connection, and breaks it after `limit` bytes from the client."""
+def relay(listener: socket.socket, address: str, limit: int, interrupt: Callable[[], object] | None) -> None:
+    """Forwards one connection. After `limit` bytes from the client, calls `interrupt`, or else breaks the connection."""
     host, port = address.split(":")
     with listener.accept()[0] as client, socket.create_connection((host, int(port))) as server:
         def respond() -> None:
@@ -43,6 +46,11 @@ def relay(listener: socket.socket, address: str, limit: int) -> None:
         while limit > 0 and (data := client.recv(65536)):
             server.sendall(data)
             limit -= len(data)
+        if interrupt:
+            interrupt()
+            with contextlib.suppress(ConnectionResetError):
+                while data := client.recv(65536):
+                    server.sendall(data)
         server.shutdown(socket.SHUT_RDWR)
         responses.join()
 
@@ -61,6 +69,20 @@ class Transfer(unittest.TestCase):
 
     def report(self, command: str, *options: str | bytes, status: int = 0) -> Any:
         return json.loads(self.run_command(command, "-o", "json", *options, status=status).stdout)
+
+    def relayed(self, limit: int, interrupt: Callable[[], object] | None = None) -> str:
+        """Returns the address of a relay to etcd."""
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(60)
+        thread = threading.Thread(target=relay, args=(listener, self.etcd, limit, interrupt))
+        thread.start()
+        self.addCleanup(thread.join)
+        return f"127.0.0.1:{listener.getsockname()[1]}"
+
+    def enable_authentication(self) -> None:
+        call(self.etcd, "auth/user/add", name="root", password="secret")
+        call(self.etcd, "auth/user/grant", user="root", role="root")
+        call(self.etcd, "auth/enable")
 
     def test_compare_lists_every_kind_of_difference(self) -> None:
         for address, side in ((self.etcd, b"etcd"), (self.holdfast, b"holdfast")):
@@ -93,18 +115,27 @@ class Transfer(unittest.TestCase):
             put(self.holdfast, {b"b/%d" % number: bytes([number]) * (14 * MIB // 10)})
         call(self.holdfast, "lease/grant", ID=7, TTL=600)
         put(self.holdfast, {b"leased": b"x"}, lease=7)
-        with socket.create_server(("127.0.0.1", 0)) as listener:
-            listener.settimeout(60)
-            thread = threading.Thread(target=relay, args=(listener, self.etcd, 2 * MIB))
-            thread.start()
-            broken = self.run_command("copy-to", status=3, url=f"127.0.0.1:{listener.getsockname()[1]}")
-            thread.join()
+        broken = self.run_command("copy-to", status=3, url=self.relayed(2 * MIB))
         self.assertIn("the copy stopped after 2001 keys; run the command again", broken.stderr)
         report = self.report("copy-to")
         self.assertEqual((report["copied"], report["present"], report["leased"]), (25, 2001, 1))
         report = self.report("compare", "--ignore-leased")
         self.assertEqual((report["etcd"]["keys"], report["holdfast"]["keys"], report["ignored"]), (2026, 2027, 1))
         self.assertEqual(call(self.etcd, "kv/range", key=encoded(b"a/\xff1999"))["kvs"][0]["value"], encoded(b"\x001999"))
+
+    def test_a_copy_logs_in_again_when_etcd_discards_its_token(self) -> None:
+        put(self.holdfast, {b"%04d" % number: b"x" * 1000 for number in range(1000)})
+        self.enable_authentication()
+        token = call(self.etcd, "auth/authenticate", name="root", password="secret")["token"]
+        password = self.cluster.path / "password"
+        password.write_text("secret")
+        login = ("--etcd-user", "root", "--etcd-password-file", str(password))
+        # Setting a password discards all of the user's tokens.
+        url = self.relayed(200_000, lambda: call(self.etcd, "auth/user/changepw", token, name="root", password="secret"))
+        self.run_command("copy-to", *login, url=url)
+        self.assertEqual(self.report("compare", *login)["etcd"]["keys"], 1000)
+        with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
+            call(self.etcd, "kv/range", token, key=encoded(b"0000"))
 
     def test_a_copy_writes_nothing_into_an_etcd_with_other_keys(self) -> None:
         put(self.holdfast, {b"a%d" % number: b"x" for number in range(200)} | {b"y": b"Holdfast"})
@@ -130,9 +161,7 @@ class Transfer(unittest.TestCase):
         password.write_bytes(b"secret\r\n")
         login = ("--etcd-user", "root", "--etcd-password-file", str(password))
         self.run_command("compare", *login)
-        call(self.etcd, "auth/user/add", name="root", password="secret")
-        call(self.etcd, "auth/user/grant", user="root", role="root")
-        call(self.etcd, "auth/enable")
+        self.enable_authentication()
         self.run_command("compare", *login)
         self.assertIn("use --etcd-user", error(status=1))
         password.write_text("wrong")

@@ -22,8 +22,8 @@ class HeadScanner {
   std::size_t scanned_bytes_ = 0;
 };
 
-/// Rejects what KJ tolerates in a complete head, but a proxy may have read differently. Ref: RFC
-/// 9112, 2.2, 3.2 and 5 Errors: kInvalidArgument.
+/// Rejects what KJ tolerates in a complete head, but a proxy may have read differently.
+/// Ref: RFC 9112, 2.2, 3.2 and 5. Errors: kInvalidArgument.
 Result<void> check_head(std::string_view head);
 
 /// "/path" of "GET /path HTTP/1.1". Also accepts an incomplete or malformed head.
