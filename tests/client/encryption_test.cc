@@ -120,6 +120,12 @@ TEST_CASE("a client with a certificate is served by members that require one") {
   REQUIRE(client.put("/a", "1"));
   service.break_connections();
   CHECK(client.get("/a")->entries.at(0).value == "1");
+}
+
+TEST_CASE("a health check presents the client's certificate to every member") {
+  const Certificates made;
+  ManualTime time(2, made.for_members(Callers::kMustBeCertified));
+  Client& client = time.connect(with_tls(time.service, {.certs = made.issue("web", false)}));
   const auto health = client.health({.alive = true});
   REQUIRE(health);
   CHECK(health->at(0).healthy);

@@ -35,11 +35,13 @@ def next_interval(response):
 class Overload(unittest.TestCase):
     def start(self, *options, tls=False):
         self.cluster = self.enterContext(Cluster(members=1, options=options, tls=tls))
+        self.links = []
         self.link = self.dial()
 
     def dial(self):
         link = http.client.HTTPConnection(self.cluster.endpoint("n1"), timeout=PATIENCE)
         link.sock = connect(self.cluster)
+        self.links.append(link)
         return self.enterContext(contextlib.closing(link))
 
     def send(self, path, body=None, headers=(), link=None):
@@ -62,7 +64,7 @@ class Overload(unittest.TestCase):
         self.link.close()  # Only streams fill the member, because it may close an idle connection at any time.
         for _ in range(180):
             eventually(lambda: self.send("/v1/config/watch", {"range": {"key": "a"}}).status == 200, "a stream is admitted")
-        rejected = self.rejections()
+        streams, rejected = len(self.links), self.rejections()
         poll = {"call": {"wait": {"after": 1}}, "get": {"range": {"key": "a"}}}
         acquire = {"acquire": {"lock": "a", "lease": lease, "queue": True}}
         for method, body in {"streams/watch": WATCH, "config/get": poll, "streams/acquire": acquire, "locks/acquire": acquire}.items():
@@ -71,11 +73,15 @@ class Overload(unittest.TestCase):
             self.assertEqual(json.load(response)["error"]["code"], "overloaded")
         self.assertEqual(self.send("/v3/watch", {"create_request": {"key": "YQ=="}}).status, 503)
         self.assertEqual(self.send("/v1/cluster/endpoints", {"known": []}).status, 200)
-        claims = self.send("/v1/streams/watch", {"watches": [{"id": "a", "claims": {"group": 1}}]})
-        self.assertEqual(next_event(claims, "claims")["claims"], [])
         for _ in range(40):
             self.assertEqual(json.load(self.send("/v1/leases/keepAlive", {"leases": [lease]}))["ended"], [])
         self.assertEqual(self.rejections(), rejected + 5)
+
+        for link in self.links[streams:]:
+            link.close()
+        for _ in range(10):  # Streams of claims may use the reserve, and then no new claim is accepted.
+            claims = self.send("/v1/streams/watch", {"watches": [{"id": "a", "claims": {"group": 1}}]})
+            self.assertEqual(next_event(claims, "claims")["claims"], [])
         self.assertEqual(self.send("/v1/locks/enqueue", acquire).status, 503)
 
     @background.case
