@@ -66,6 +66,8 @@ int save_to_stdout(Context& context, const client::BackupOptions& options) {
 
 int save(Context& context, const SaveArguments& arguments) {
   context.options.credentials.serializable_login = arguments.options.serializable;
+  // Without a quorum, a discovered member may have much older data than the member that the user chose.
+  if (arguments.options.serializable) context.options.no_discovery = true;
   if (arguments.file == kStandardOutput) return save_to_stdout(context, arguments.options);
   NewFile file(arguments.file);
   // Before the member makes anything.
@@ -238,7 +240,8 @@ void add_snapshot_commands(CLI::App& app, Chosen& chosen) {
                    "Backup file, replaced only when the new backup is complete; - is standard output")
       ->required();
   command->add_flag("--serializable", saved->options.serializable,
-                    "Back up the member's local state. Works without a quorum, but the backup may be stale");
+                    "Back up the local state of a member in --endpoints. Works without a quorum, but the "
+                    "backup may be stale");
   choose(command, chosen, saved, save);
 
   auto shown = std::make_shared<ShowArguments>();

@@ -1,15 +1,17 @@
-"""The holdfast command behind one name and behind a load balancer."""
+"""The holdfast command behind one name, a load balancer and a proxy."""
 import contextlib
 import signal
 import unittest
 from collections.abc import Callable
 
-from cluster import BIN, Running
+from cluster import BIN, Running, eventually
 from failover import TTL_MS
+from fault_proxy import FaultProxy
 from members import CLUSTER_NAME, LIMIT, Members
 from name_server import NameServer
 from routes import Balancer, OneName
 from scenario import until
+from with_users import WithUsers, password_of
 
 
 class Commands(unittest.TestCase):
@@ -103,3 +105,18 @@ class TlsPassthrough(Commands):
         self.output(self.start("health", "--alive"))
         self.assertNotEqual(by_address.end(LIMIT), 0)
         self.assertEqual(self.output(self.start("get", "color")), "blue")
+
+
+class ChosenMember(unittest.TestCase):
+    def test_a_serializable_backup_does_not_move_to_a_discovered_address(self) -> None:
+        cluster = self.enterContext(WithUsers(members=1))
+        cluster.enable()
+        proxy = FaultProxy(cluster.client_ports["n1"])
+        self.addCleanup(proxy.refuse)
+        # The command gets the same token, and first sends it with the request for the backup.
+        login = {"user": "root", "password": password_of("root"), "serializable": True}
+        proxy.withhold_response(cluster.post("auth/logIn", login)[1]["token"])
+        saving = cluster.spawn_as("root", "snapshot", "save", "--serializable", cluster.dir / "saved.backup", endpoints=proxy.address)
+        eventually(lambda: proxy.request_marker is None, "the backup is requested")
+        proxy.refuse()
+        self.assertEqual(saving.end(LIMIT), 3, saving.errors())
