@@ -13,6 +13,7 @@ from collections.abc import Sequence
 
 from certificates_test import AUTHORITY, LEAF, Maker
 from cluster import BIN, PATIENCE, eventually, free_ports
+from etcdctl import PATIENTLY
 
 ETCD = ["etcd"]
 HOLDFAST = [str(BIN / "holdfastd"), "etcd"]
@@ -67,7 +68,7 @@ class Flags(unittest.TestCase):
 
     def etcdctl(self, port: int, client: str, *words: str) -> list[str]:
         url = f"{'http' if client == PLAINTEXT else 'https'}://127.0.0.1:{port}"
-        return ["etcdctl", f"--endpoints={url}", *self.client_flags(client, "--cacert"), *words]
+        return ["etcdctl", *PATIENTLY, f"--endpoints={url}", *self.client_flags(client, "--cacert"), *words]
 
     def must(self, command: Sequence[str]) -> str:
         done = self.run_program(command)
