@@ -150,7 +150,9 @@ class Rotation(unittest.TestCase):
         running["holder"].process.stdin.close()
         for name in ("elect", "holder"):
             self.assertEqual(running[name].end(), 0, running[name].errors())
-        self.assertEqual(running["watch"].errors().count("\n"), 1, running["watch"].errors())
+        # The command also reports the member's restart if that takes long.
+        errors = running["watch"].errors()
+        self.assertEqual(sum("the cluster is " not in line for line in errors.splitlines()), 1, errors)
 
     @in_background
     def test_commands_wait_for_a_token_file_that_is_updated_late(self):

@@ -325,12 +325,12 @@ TEST_CASE_METHOD(ManualTime, "an update changes the details for good, and keeps 
   CHECK(registration->mark(Health::kPassing).error().code == Errc::kInstanceNotFound);
 }
 
-TEST_CASE("an update during an outage is sent later, and is rolled back if the cluster rejects it") {
-  Service service;
+TEST_CASE_METHOD(ManualTime,
+                 "an update during an outage is sent later, and is rolled back if the cluster rejects it") {
   service.stop_member(0);
   auto options = options_for(service);
   options.call_timeout = 200ms;
-  Client client(options);
+  Client& client = connect(options);
   auto registration =
       client.register_instance("web", {.id = "1", .tags = {"blue"}}, {.outlast_outages = true});
   REQUIRE(registration);
@@ -347,13 +347,15 @@ TEST_CASE("an update during an outage is sent later, and is rolled back if the c
     const auto found = client.resolve("web");
     return found && found->size() == 1 && found->front().tags == expected;
   };
-  REQUIRE(eventually(is_listed));
+  clock.advance(5s);
+  REQUIRE(is_listed());
 
   service.stop_member(0);
   CHECK(registration->update({.tags = {"red"}}).error().code == Errc::kUnknown);
   expected = {"red"};
   service.start_member(0);
-  CHECK(eventually(is_listed));
+  clock.advance(5s);
+  CHECK(is_listed());
 }
 
 TEST_CASE("a client that is destroyed deregisters its instances before it ends their leases") {
