@@ -12,6 +12,7 @@
 #include "client/resolver/cache_file.h"
 #include "client/resolver/picker.h"
 #include "tests/catch.h"
+#include "tests/client/manual_clock.h"
 #include "tests/client/options.h"
 
 namespace holdfast::sdk {
@@ -290,6 +291,7 @@ TEST_CASE("a resolver whose client is closed says so, and serves on") {
 TEST_CASE("credentials that are rejected after a start from the cache file delete the file") {
   const CacheFolder folder;
   const std::string settings_file = folder.path / "settings.cache";
+  const fake::ManualClock clock;
   fake::Service service;
   list_instance(service, "a");
   auto options = fake::options_for(service);
@@ -307,6 +309,7 @@ TEST_CASE("credentials that are rejected after a start from the cache file delet
   for (const char* method : {"registry.watch", "config.get"})
     service.fault(method, {fake::Fault::Kind::kRefuse, Errc::kNotLoggedIn});
   service.start_member(0);
+  clock.advance(5s);
   CHECK(fake::eventually([&] { return std::filesystem::is_empty(folder.path); }));
 }
 
