@@ -152,7 +152,8 @@ class Rotation(unittest.TestCase):
             self.assertEqual(running[name].end(), 0, running[name].errors())
         # The command also reports the member's restart if that takes long.
         errors = running["watch"].errors()
-        self.assertEqual(sum("the cluster is " not in line for line in errors.splitlines()), 1, errors)
+        restart = ("holdfast: the cluster is unavailable: ", "holdfast: the cluster is available again ")
+        self.assertEqual(sum(not line.startswith(restart) for line in errors.splitlines()), 1, errors)
 
     @in_background
     def test_commands_wait_for_a_token_file_that_is_updated_late(self):
