@@ -261,10 +261,8 @@ class SmallDisks(unittest.TestCase):
         with cluster:
             for number in range(150):
                 bulk.put(cluster.endpoints, f"k{number % 5}", VALUE)
-            eventually(lambda: (data / "state.db").stat().st_size > 14 * MIB and (data / "state.db-wal").stat().st_size == 0,
-                       "the history is in the checkpoint")
             # Leaves 8 MiB above the 12.5 MiB at which backups are aborted.
-            (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - 41 * MIB // 2))
+            small_disk.fill(data, checkpoint_bytes=14 * MIB, free_bytes=41 * MIB // 2)
             cluster.ok("snapshot", "save", cluster.dir / "saved")
             self.assertEqual(cluster.ok("snapshot", "show", cluster.dir / "saved")["keys"], 5)
 

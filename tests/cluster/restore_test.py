@@ -235,11 +235,8 @@ class SmallDisks(unittest.TestCase):
         with source:
             for number in range(100):
                 bulk.put(source.endpoints, f"k{number}", "x" * 100_000)
-            data = source.dir / "n1"
-            eventually(lambda: (data / "state.db").stat().st_size > 9_000_000 and (data / "state.db-wal").stat().st_size == 0,
-                       "the member is at rest", 2 * PATIENCE)
             # A backup must leave 8 MiB free, and this one needs 10 MiB.
-            (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - (12 << 20)))
+            small_disk.fill(source.dir / "n1", checkpoint_bytes=10_000_000, free_bytes=12 << 20)
             done = source.run("snapshot", "save", source.backup)
             self.assertNotEqual(done.status, 0)
             self.assertIn("space", done.err.decode())
