@@ -8,10 +8,17 @@ import unittest
 
 import background
 from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
+from with_users import request
 
 load_tests = background.load_tests
 
 SLOW = 4 * PATIENCE  # for several membership changes in a row
+
+
+def persist(cluster: Cluster, name: str) -> None:
+    """Waits for a checkpoint of the member. A member can apply and serve a write before the write is on its own disk."""
+    with request(cluster.endpoint(name), "/v3/maintenance/defragment", {}) as response:
+        assert response.status == 200, response.read()
 
 
 class Automatic(Cluster):
@@ -198,6 +205,7 @@ class Disks(unittest.TestCase):
         with Automatic() as cluster:
             cluster.ok("put", "k", "v")
             self.assertEqual(cluster.value("k", "m1"), "v")
+            persist(cluster, "m1")
             cluster.kill("m1")
             cluster.kill("m2")
             cluster.wipe("m0")

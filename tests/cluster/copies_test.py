@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import TypeVar
 
 import background
-from automatic_test import SLOW, Automatic
+from automatic_test import SLOW, Automatic, persist
 from cluster import PATIENCE, Cluster, eventually
 
 load_tests = background.load_tests
@@ -71,6 +71,7 @@ class Static(CopyTest):
     def test_a_proven_copy_becomes_a_separate_cluster(self) -> None:
         with Cluster() as original:
             self.assert_serves_as_one(original)
+            persist(original, "n1")
             copy = self.copy(original, Cluster(), ["n1"])
             copy.start("n1")
             self.assert_exits_as_copy(copy, "n1")
@@ -137,6 +138,7 @@ class Patterns(CopyTest):
         with Automatic() as original:
             original.await_size()
             self.assert_serves_as_one(original)
+            persist(original, "m0")
             copy = self.copy(original, Automatic(options=["--member-address", f"127.0.0.1{{n}}:{original.peer_port}"]), original.names)
             for name in copy.names:
                 copy.start(name)
