@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import signal
+import time
 import unittest
 
 import background
@@ -80,7 +81,8 @@ class Schedule(unittest.TestCase):
         with Scheduled(interval="1h") as cluster:
             cluster.await_log("n1", "event=backup_saved")
             files = cluster.files()
-            eventually(lambda: cluster.metric(AGE) > 3, "the backup ages")
+            # The age counts from the start of the attempt, but after a restart from the later time in the file.
+            eventually(lambda: cluster.metric(AGE) > 3 and time.time() - files[0].stat().st_mtime > 3, "the backup ages")
             cluster.kill("n1")
             cluster.resume()
             self.assertRegex(cluster.await_log("n1", "event=backups_scheduled"), r"next_in=(59m|35\d\ds)")

@@ -32,7 +32,8 @@ class Buffers(unittest.TestCase):
                     cluster.ok("put", "k", "v")
                 if not has_sanitizer():
                     self.assertLess(memory_bytes(cluster, "VmHWM") - before, 100 * MIB)  # 180 MiB were sent
-                self.assertRegex(cluster.log("n1"), r"event=client_evicted address=127\.0\.0\.1:\d+ buffers=requests")
+                log = cluster.await_log("n1", "event=client_evicted")
+                self.assertRegex(log, r"event=client_evicted address=127\.0\.0\.1:\d+ buffers=requests")
 
     def test_partial_requests_are_bounded_over_tls(self):
         with Cluster(members=1, options=SMALL, tls=True) as cluster:

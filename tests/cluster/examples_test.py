@@ -77,6 +77,8 @@ class LogAgent(unittest.TestCase):
     def test_a_malformed_document_keeps_the_last_good_list(self):
         agent = self.start("--ip", "10.0.0.8")
         self.configure("10.0.0.8", ("app.log", "app"))
+        # The agent reads only the newest document, so it could skip the good one.
+        eventually(lambda: f"start {self.logs / 'app.log'}" in agent.errors(), "app.log is collected")
         for number, document in enumerate(["no json", "{}", "[1]", '[{"path": "/x"}]', '[{"path": 1, "topic": "t"}]']):
             self.cluster.ok("put", "/logagent/10.0.0.8/collect", document)
             eventually(lambda: agent.errors().count("malformed") == number + 1, f"{document} is reported")

@@ -79,11 +79,14 @@ class Following(unittest.TestCase):
         cluster.await_ready("n1")
 
     def test_a_watch_does_not_go_on_in_another_cluster(self):
-        with Cluster(1) as cluster, Cluster(1, token="another") as other:
+        other = Cluster(1, token="another")
+        self.addCleanup(other.close)
+        with Cluster(1) as cluster:
             endpoints = f"{cluster.endpoints},{other.endpoints}"
             watches = [cluster.spawn("watch", "k", endpoints=endpoints), cluster.spawn("resolve", "web", "--watch", endpoints=endpoints)]
             eventually(lambda: cluster.ok("put", "k", "seen") and watches[0].has_output(), "the watch has begun")
             watches[1].line()
+            self.restart(other)  # If it ran earlier, a stall of the first cluster would let the watches begin in this one.
             cluster.kill("n1")
             for watch in watches:
                 self.assertEqual(watch.end(), 1)
