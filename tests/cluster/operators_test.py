@@ -45,6 +45,7 @@ class Disks(unittest.TestCase):
     def test_two_members_with_empty_disks_found_no_cluster_beside_the_one_that_the_third_has(self):
         with Operated() as cluster:
             cluster.ok("put", "k", "v")
+            eventually(lambda: cluster.run("get", "k", "--serializable", endpoints=cluster.endpoint("n3")).status == 0, "n3 has the key")
             cluster.stop()
             for name in ("n1", "n2"):
                 shutil.rmtree(cluster.dir / name)

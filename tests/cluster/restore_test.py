@@ -157,6 +157,7 @@ class Backups(unittest.TestCase):
             source.save()
             with Restored(source.backup, members=3) as restored:
                 restored.ok("put", "colour", "green")
+                eventually(lambda: restored.has("n3", "colour", "green"), "n3 has the new value")
                 for name in restored.names:
                     self.assertEqual(restored.kill(name, signal.SIGTERM), 0)
                 for name in ("n1", "n2"):
@@ -269,8 +270,10 @@ class Survivor(Changing):
 
     def lose_majority(self):
         """Returns: the one that is left, stopped by force."""
-        for name in self.names[1:]:
-            self.kill(name)
+        self.kill("n3")
+        # A follower can apply a write before its log is on disk. Without n3, this write needs the disk of n1.
+        self.ok("put", "synced", "1")
+        self.kill("n2")
         self.kill("n1")
         self.forced.add("n1")
 

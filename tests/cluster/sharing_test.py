@@ -155,6 +155,7 @@ class Sharing(unittest.TestCase):
         self.cluster.ok("quota", "set", "batch", "keys:batch/", "--memory", "100KiB")
         self.cluster.ok("put", "batch/large", "v" * 90_000)
         self.cluster.kill(self.cluster.leader())
+        self.cluster.leader()  # The election must not use up the timeout of the next command.
         self.assertIn('quota "batch"', self.cluster.run_as("batch", "put", "batch/more", "v" * 90_000).err.decode())
         self.cluster.ok_as("shop", "put", "shop/more", "v" * 90_000)
         self.assertEqual(len(self.cluster.ok("top")["missing"]), 1)
