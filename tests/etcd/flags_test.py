@@ -97,6 +97,11 @@ class Flags(unittest.TestCase):
         except AssertionError:
             self.fail(self.log.read_text()[-3000:])
 
+    def await_log(self, text: str) -> str:
+        """Returns the log once it contains `text`. A separate thread writes the log, so a line can appear after a response."""
+        eventually(lambda: text in self.log.read_text(), f"the member logs {text}")
+        return self.log.read_text()
+
     def check_clients(self, port: int, accepted: list[str], rejected: list[str], is_holdfast: bool, needs_user: bool = False) -> None:
         """A rejected command retries until its timeout, so the commands run concurrently."""
         commands = []
@@ -214,7 +219,7 @@ class Flags(unittest.TestCase):
                        ETCD_LISTEN_PEER_URLS=f"http://localhost:{peer}", NOTIFY_SOCKET=str(self.dir / "notify"))
             eventually(lambda: b"READY=1" in systemd.recv(4096), "systemd is notified")
         self.assertIn("host.example", self.must(self.etcdctl(port, PLAINTEXT, "member", "list")))
-        self.assertRegex(self.log.read_text(), "event=etcd_settings_ignored settings=\"?ETCD_SNAPSHOT_COUNT")
+        self.assertRegex(self.await_log("event=ready"), "event=etcd_settings_ignored settings=\"?ETCD_SNAPSHOT_COUNT")
 
     def test_holdfastd_warns_about_the_variables_of_an_etcd_server(self) -> None:
         port, peer = free_ports(2)
@@ -222,7 +227,7 @@ class Flags(unittest.TestCase):
                    ETCD_INITIAL_CLUSTER="a=http://127.0.0.1:1", ETCDCTL_API="3", ETCD_SERVICE_HOST="127.0.0.1",
                    ETCD_PORT_2379_TCP_PORT="2379")
         self.await_health(port, PLAINTEXT)
-        self.assertRegex(self.log.read_text(), "event=etcd_settings_ignored settings=ETCD_INITIAL_CLUSTER explanation")
+        self.assertRegex(self.await_log("event=ready"), "event=etcd_settings_ignored settings=ETCD_INITIAL_CLUSTER explanation")
 
     def test_every_flag_of_the_installed_etcd_is_known(self) -> None:
         done = self.run_program([*ETCD, "--help"])

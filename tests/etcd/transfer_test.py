@@ -43,7 +43,7 @@ def relay(listener: socket.socket, address: str, limit: int, interrupt: Callable
                     client.sendall(data)
         responses = threading.Thread(target=respond)
         responses.start()
-        while limit > 0 and (data := client.recv(65536)):
+        while limit > 0 and (data := client.recv(min(limit, 65536))):
             server.sendall(data)
             limit -= len(data)
         if interrupt:
