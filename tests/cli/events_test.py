@@ -433,6 +433,7 @@ class Members(unittest.TestCase):
 
             put_and_follow("before")
             before = len(seen)
+            leader = cluster.leader()  # A stall may have caused an election since the watch started.
             cluster.kill(leader)
             put_and_follow("after-the-leader")
             while not (elected := [event["name"] for event in seen[before:] if event["type"] == "cluster_leader_elected"]):

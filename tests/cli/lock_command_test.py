@@ -53,6 +53,12 @@ def group_is_gone(number):
     return True
 
 
+def has_handled_signals(pid):
+    """True if the process has no pending signal and is waiting again."""
+    status = pathlib.Path(f"/proc/{pid}/status")
+    return "ShdPnd:\t0000000000000000" in status.read_text() and "State:\tS" in status.read_text()
+
+
 class LockCommand(SingleNode):
     def is_free(self, name):
         return self.ok("locks", name)["locks"] == []
@@ -143,6 +149,7 @@ class LockCommand(SingleNode):
         second = self.spawn("lock", "rotated", "--", "echo", "my turn", options=())
         eventually(lambda: self.ok("locks", "rotated")["locks"][0]["queue"], "the second waits")
         second.send(signal.SIGUSR1)
+        eventually(lambda: has_handled_signals(second.pid), "the wrapper has forwarded the signal to its guard")
         first.process.stdin.close()
         self.assertEqual(second.line(), "my turn")
         self.assertEqual(second.end(), 0)

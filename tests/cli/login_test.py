@@ -176,7 +176,7 @@ class Logins(unittest.TestCase):
     def test_a_wrapped_command_is_the_same_user_and_no_process_shows_a_secret(self):
         cluster = self.cluster
         for who, words, count in (("ana", ["lock", "ana/1"], 3), (cluster.issue("ana"), ["lock", "ana/2"], 3),
-                                  ("ana", ["register", "ana", "--id", "a", "--address", "h:1"], 2)):
+                                  ("ana", ["register", "ana", "--id", "a", "--address", "127.0.0.1:1"], 2)):
             wrapper = cluster.spawn_as(who, *words, "--", "sh", "-c", '"$0" -o json whoami; exec sleep 1000', BIN / "holdfast")
             wrapper.line()
             self.assertEqual(wrapper.json()["users"][0]["name"], "ana")

@@ -140,7 +140,7 @@ class Restarts(InFolder):
         running = self.follow(template)
         self.await_content(".")
         lose_lease = self.start_leased("all")
-        self.register("other/x", "b", "--tag", "all")
+        self.register("other/x", "b", "--tag", "all", address="127.0.0.1:2")  # a service that takes its address would drop "a"
         self.await_content("all:a other/x:b .")
         lose_lease()
         self.ok("deregister", "other/x", "b")

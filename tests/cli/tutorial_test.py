@@ -10,7 +10,7 @@ import time
 import unittest
 
 import pages_test
-from cluster import BIN, PATIENCE, Running, free_ports
+from cluster import BIN, PATIENCE, Running, eventually, free_ports
 
 PAGE_PORTS = ("2379", "2380", "8081", "8082")
 LEASE_TTL_SECONDS = 10
@@ -71,6 +71,8 @@ class Tutorial(unittest.TestCase):
         examples = pages_test.examples(self.with_free_ports(page).replace("\\\n", ""))
         self.assertGreater(len(examples), 25)
         for command, output in examples:
+            if command == "kill $job_a":  # The lock is listed before its command starts. An earlier signal would print a message.
+                eventually(lambda: self.run_in_shell("pgrep -P $(pgrep -P $job_a)"), "the guard has started the first job")
             expected, deadline = comparable(output), time.monotonic() + LEASE_TTL_SECONDS + PATIENCE
             printed = self.run_in_shell(command)
             while printed != expected and POLLED.match(command) and time.monotonic() < deadline:
@@ -78,7 +80,8 @@ class Tutorial(unittest.TestCase):
                 printed = self.run_in_shell(command)
             self.assertEqual(printed, expected, command)
 
-        self.assertEqual(self.run_in_shell("jobs -rp"), [], "the tutorial stops every process that it starts")
+        # The page signals the first job, but does not wait for its exit.
+        eventually(lambda: not self.run_in_shell("jobs -rp"), "the tutorial stops every process that it starts")
         self.assertEqual(list(self.directory.iterdir()), [], "the tutorial deletes its files")
 
 
