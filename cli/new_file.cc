@@ -57,10 +57,12 @@ client::Result<void> NewFile::create(Name name) {
   }
   const std::string dot = name == Name::kHidden ? "." : "";
   unfinished_ = path_.parent_path() / (dot + path_.filename().string() + ".XXXXXX");
-  descriptor_ = mkostemp(unfinished_.data(), O_CLOEXEC);
-  if (descriptor_ < 0) return failed("cannot be written: " + std::string(std::strerror(errno)));
+  // The handlers must be installed before the file exists. mkostemp() completes the name in place.
   remove_when_ended(unfinished_.c_str());
-  return {};
+  descriptor_ = mkostemp(unfinished_.data(), O_CLOEXEC);
+  if (descriptor_ >= 0) return {};
+  to_remove = nullptr;
+  return failed("cannot be written: " + std::string(std::strerror(errno)));
 }
 
 bool NewFile::keep_access() {

@@ -15,11 +15,6 @@ DIGEST = re.compile(r"^[0-9a-f]{24}$")
 FORMATS = pathlib.Path(__file__).resolve().parents[1] / "formats"
 
 
-def has_handler(pid, number):
-    caught = re.search(r"SigCgt:\s*(\w+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]
-    return bool(int(caught, 16) & 1 << (number - 1))
-
-
 class Snapshot(SingleNode):
     def setUp(self):
         self.folder = self.cluster.dir / self.id().rsplit(".", 1)[1]
@@ -74,7 +69,6 @@ class Snapshot(SingleNode):
         try:
             saving = self.spawn("snapshot", "save", self.file, options=("--timeout", "1m"))
             eventually(self.files, "the file is begun")
-            eventually(lambda: has_handler(saving.pid, signal.SIGINT), "the command handles SIGINT")
             saving.send(signal.SIGINT)
             self.assertEqual(saving.end(), 128 + signal.SIGINT)
         finally:
