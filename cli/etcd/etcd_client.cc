@@ -28,6 +28,11 @@ std::string end_of_prefix(std::string prefix) {
   return prefix;
 }
 
+/// A JWT contains the revision of etcd's users and roles, so any change to them outdates the token.
+bool needs_new_token(const GrpcResponse& response) {
+  return response.code == kGrpcUnauthenticated || response.error.ends_with("revision of auth store is old");
+}
+
 std::string advice_for(const std::string& error) {
   const auto has = [&error](const char* text) { return error.find(text) != std::string::npos; };
   if (has("user name is empty") || has("permission denied"))
@@ -96,7 +101,7 @@ client::Result<GrpcResponse> EtcdClient::call_once(const std::string& method, st
 
 client::Result<GrpcResponse> EtcdClient::call(const std::string& method, std::string_view request) {
   auto response = call_once(method, request);
-  if (response && response->code == kGrpcUnauthenticated && !token_.empty()) {
+  if (response && needs_new_token(*response) && !token_.empty()) {
     if (auto renewed = log_in(); !renewed) return tl::unexpected(renewed.error());
     response = call_once(method, request);
   }

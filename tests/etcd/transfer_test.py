@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cluster import BIN, free_ports
-from servers import one_member
+from servers import Etcd, one_member, scratch
 
 MIB = 2**20
 
@@ -53,6 +53,13 @@ def relay(listener: socket.socket, address: str, limit: int, interrupt: Callable
                     server.sendall(data)
         server.shutdown(socket.SHUT_RDWR)
         responses.join()
+
+
+class JwtEtcd(Etcd):
+    def command(self, node: int) -> list[str]:
+        key = self.path / "jwt.key"
+        key.write_text("a signing key")
+        return [*super().command(node), "--auth-token", f"jwt,sign-method=HS256,priv-key={key}"]
 
 
 class Transfer(unittest.TestCase):
@@ -136,6 +143,19 @@ class Transfer(unittest.TestCase):
         self.assertEqual(self.report("compare", *login)["etcd"]["keys"], 1000)
         with self.assertRaisesRegex(urllib.error.HTTPError, "401"):
             call(self.etcd, "kv/range", token, key=encoded(b"0000"))
+
+    def test_a_copy_logs_in_again_when_a_new_user_outdates_its_jwt(self) -> None:
+        etcd = self.enterContext(JwtEtcd(BIN, scratch(), 1))
+        self.etcd = etcd.clients[0]
+        put(self.holdfast, {b"%04d" % number: b"x" * 1000 for number in range(1000)})
+        self.enable_authentication()
+        token = call(self.etcd, "auth/authenticate", name="root", password="secret")["token"]
+        password = self.cluster.path / "password"
+        password.write_text("secret")
+        login = ("--etcd-user", "root", "--etcd-password-file", str(password))
+        url = self.relayed(200_000, lambda: call(self.etcd, "auth/user/add", token, name="another", password="secret"))
+        self.run_command("copy-to", *login, url=url)
+        self.assertEqual(self.report("compare", *login)["etcd"]["keys"], 1000)
 
     def test_a_copy_writes_nothing_into_an_etcd_with_other_keys(self) -> None:
         put(self.holdfast, {b"a%d" % number: b"x" for number in range(200)} | {b"y": b"Holdfast"})
