@@ -13,14 +13,19 @@ AGAINST_CONSUL = os.environ.get("AGAINST") == "consul"
 holdfast_only = unittest.skipIf(AGAINST_CONSUL, "Consul behaves differently")
 
 
-@functools.cache
-def servers():
-    """Starts the cluster that all tests of a file share. Returns: a client for each role. The real Consul has one server."""
-    unittest.addModuleCleanup(servers.cache_clear)
+def start_servers():
+    """Starts a cluster that runs until the last test of the file. Returns: a client for each role. The real Consul has one server."""
     if AGAINST_CONSUL:
         return dict.fromkeys(("leader", "follower"), unittest.enterModuleContext(real_consul()))
     cluster = unittest.enterModuleContext(ConsulCluster(options=STABLE_LEADER))
     return {"leader": cluster.api(cluster.leader()), "follower": cluster.api(cluster.follower())}
+
+
+@functools.cache
+def servers():
+    """Returns: the clients of the cluster that all tests of a file share."""
+    unittest.addModuleCleanup(servers.cache_clear)
+    return start_servers()
 
 
 class Contract(unittest.TestCase):

@@ -54,6 +54,7 @@ class Faults(unittest.TestCase):
             query = in_background(api.get, "kv/color", index=index)
             stale_query = in_background(api.get, "kv/color?stale", index=index)
             time.sleep(0.5)
+            api.read("kv/color")  # A query that still waits for a stalled leader would count its timeout from before the partition.
 
             start = time.monotonic()
             cluster.partition(isolated)

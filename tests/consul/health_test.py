@@ -165,7 +165,8 @@ class Faults(unittest.TestCase):
 
     def test_a_member_repeats_a_report_that_the_leader_did_not_answer(self):
         with ConsulCluster() as cluster:
-            leader, api = cluster.leader(), cluster.api(cluster.follower(), "127.0.0.2")
+            leader = cluster.leader()
+            api = cluster.api(next(name for name in cluster.names if name != leader), "127.0.0.2")
             api.register("web", Check={"TTL": "10m"})
             cluster.servers[leader].send_signal(signal.SIGSTOP)
             report = in_background(api.put, "agent/check/pass/service:web")
@@ -204,10 +205,11 @@ class Faults(unittest.TestCase):
             eventually(lambda: len({api.read("agent/self")["Member"]["Port"] for _ in cluster.names}) == 3, "HAProxy uses all members")
             queries = [in_background(if_reachable, api.get, f"kv/leader?index={index}") for _ in cluster.names]
             time.sleep(0.5)
-            leader, hung = cluster.api(cluster.leader()), cluster.servers[cluster.follower()]
+            leader = cluster.leader()
+            hung = cluster.servers[next(name for name in cluster.names if name != leader)]
             hung.send_signal(signal.SIGSTOP)
             stack.callback(hung.send_signal, signal.SIGCONT)
-            leader.write("kv/leader", "changed")
+            cluster.api(leader).write("kv/leader", "changed")
             eventually(lambda: all(query.done() for query in queries), "the query on the hung member ends too")
             api.write(f"session/renew/{session}")
             self.assertEqual([entry["Node"]["Node"] for entry in api.instances("web", passing=1)], ["127-0-0-5"])

@@ -7,7 +7,7 @@ import uuid
 
 from cluster import PATIENCE, eventually
 from consul_api import decoded, in_background
-from contract import AGAINST_CONSUL, Contract, holdfast_only, servers
+from contract import AGAINST_CONSUL, Contract, holdfast_only, start_servers
 
 EXPIRIES = {}  # role: the Future of expire_session()
 
@@ -30,8 +30,8 @@ def expire_session(api, key):
 
 
 def setUpModule():
-    """The sessions expire while the other tests run."""
-    EXPIRIES.update({role: in_background(expire_session, api, f"expiry/{role}") for role, api in servers().items()})
+    """The sessions expire while the other tests run. They need their own cluster, because an expiry wakes every query on sessions."""
+    EXPIRIES.update({role: in_background(expire_session, api, f"expiry/{role}") for role, api in start_servers().items()})
 
 
 class Requests(Contract):

@@ -84,6 +84,9 @@ class Instance(http.server.ThreadingHTTPServer):
         eventually(lambda: len(self.requests) >= count, f"{more} more requests")
 
     def stop(self):
+        # Refuses connections first. A connection that arrived during shutdown() would be reset, and a check keeps its first error.
+        with contextlib.suppress(OSError):  # The instance may have stopped already.
+            self.socket.shutdown(socket.SHUT_RDWR)
         self.shutdown()
         self.server_close()
 
@@ -214,7 +217,7 @@ class Requests(Probes):
         check = register(self.client, HTTP=f"http://user:hunter2@{self.instance.address}/?key=hunter2", Header={"X-Key": ["hunter2"]})
         shown = str(self.client.await_check(check, "passing"))
         self.instance.status = 500
-        shown += str(self.client.await_check(check, "critical", "500")) + self.cluster.log("n1")
+        shown += str(self.client.await_check(check, "critical", "500")) + self.cluster.await_log("n1", "event=check_changed")
         self.assertIn("event=check_changed", shown)
         self.assertNotIn("hunter2", shown)
         self.assertNotIn("confidential", shown)
