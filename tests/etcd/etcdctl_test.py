@@ -120,12 +120,13 @@ class Commands(SideBySide):
         with self.running("elect vote first") as (first, resign), self.running("elect -l vote") as (listener, stop):
             first("first")
             listener("first")
-            with self.running("elect vote second") as (second, _):
+            with self.running("elect vote second") as (second, resign_second):
                 self.same_once("vote/ID\n\nvote/ID", "get vote --prefix --keys-only")
                 resign()
                 second("second")
                 listener("second")
                 stop()
+                resign_second()  # Otherwise its key would expire during a later test, at a different time on each side.
 
     # --- The cluster --------------------------------------------------------------------------------------------------
 

@@ -117,6 +117,7 @@ class Client(unittest.TestCase):
     def test_watch_with_a_callback(self):
         """Several on one stream; one that was cancelled is told nothing more."""
         told, others = queue.Queue(), queue.Queue()
+        self.second.get("/anotherkey")  # A watch on a lagging member of etcd would receive the deletions of setUp().
         watch = self.second.add_watch_callback("/anotherkey", told.put)
         other = self.second.add_watch_prefix_callback("/", others.put)
         self.assertNotEqual(watch, other)
