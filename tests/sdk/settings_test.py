@@ -170,6 +170,7 @@ class LostData(Following):
     def test_a_new_process_starts_from_the_cache_file_and_leaves_it_unchanged(self) -> None:
         client, followers = self.start_and_wipe()
         client.release(followers[0])
+        until(self.file.exists, "the file is written")
         content = self.file.read_bytes()
         for _ in range(20):  # The new history passes the cached revision, so that only the epoch differs.
             self.cluster.write({"unrelated": "1"})
@@ -262,6 +263,7 @@ class WithLogin(Following):
         self.cluster.wipe()
         self.await_kept(client, followers, times=2)
         client.release(followers[0])
+        client.call("close")  # In TypeScript, only closing the client waits for the last write of the file.
         client = self.connect(**login)
         self.assert_kept(client, [self.follow(client)])
 
