@@ -554,6 +554,8 @@ class LowFeatureLevel(Restores):
         self.raise_level()
         self.client.call("set_health", handle=registration, health="warning")
         self.restore_backup()
+        # The read discards the connections to the old member. An attempt on such a connection would make the outcome unknown.
+        self.client.call("get", key=self.key)
         yield self.release(registration)
         yield self.health()
 
