@@ -5,6 +5,8 @@ import socket
 import ssl
 import threading
 
+from cluster import free_ports
+
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
@@ -31,7 +33,7 @@ class WebInstance(http.server.ThreadingHTTPServer):
     request_queue_size = 128
 
     def __init__(self, name, certificate=None):
-        super().__init__(("127.0.0.1", 0), Handler)
+        super().__init__(("127.0.0.1", *free_ports(1)), Handler)  # No other server gets the port after crash().
         self.name, self.behavior, self.requests, self.connections = name, "200", [], []
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
