@@ -3,7 +3,7 @@ import ctypes
 import os
 import shutil
 
-from cluster import PATIENCE, eventually
+from cluster import eventually
 
 NEW_MOUNTS, NEW_USER = 0x00020000, 0x10000000
 RECURSIVE, PRIVATE, DETACH = 0x4000, 1 << 18, 2
@@ -34,7 +34,7 @@ def fill(data, checkpoint_bytes, free_bytes):
     """Waits until an idle member's checkpoint exceeds `checkpoint_bytes`, and then fills its disk until `free_bytes` are left."""
     # The size of a truncated file is zero before the kernel has freed its blocks.
     eventually(lambda: (data / "state.db").stat().st_size > checkpoint_bytes and (data / "state.db-wal").stat().st_blocks == 0,
-               "the member has written its checkpoint and freed the write-ahead log", 2 * PATIENCE)
+               "the member has written its checkpoint and freed the write-ahead log")
     (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - free_bytes))
 
 
