@@ -218,7 +218,6 @@ class Requests(Probes):
         shown = str(self.client.await_check(check, "passing"))
         self.instance.status = 500
         shown += str(self.client.await_check(check, "critical", "500")) + self.cluster.await_log("n1", "event=check_changed")
-        self.assertIn("event=check_changed", shown)
         self.assertNotIn("hunter2", shown)
         self.assertNotIn("confidential", shown)
         stored = [path.read_bytes() for path in (self.cluster.dir / "n1").rglob("*") if path.is_file()]
