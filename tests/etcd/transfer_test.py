@@ -156,6 +156,9 @@ class Transfer(unittest.TestCase):
         url = self.relayed(200_000, lambda: call(self.etcd, "auth/user/add", token, name="another", password="secret"))
         self.run_command("copy-to", *login, url=url)
         self.assertEqual(self.report("compare", *login)["etcd"]["keys"], 1000)
+        with self.assertRaises(urllib.error.HTTPError) as rejection:
+            call(self.etcd, "kv/range", token, key=encoded(b"0000"))
+        self.assertIn(b"revision of auth store is old", rejection.exception.read())
 
     def test_a_copy_writes_nothing_into_an_etcd_with_other_keys(self) -> None:
         put(self.holdfast, {b"a%d" % number: b"x" for number in range(200)} | {b"y": b"Holdfast"})
