@@ -35,6 +35,7 @@ type routingStep struct {
 	Record, ID      string
 	Picks, Tried    []string
 	Times, Requests int
+	Within          int
 	Retries         *int
 	AdvanceMs       int64 `json:"advance_ms"`
 }
@@ -80,12 +81,17 @@ func (s routingStep) run(r *rotation, now time.Time) error {
 	for i := 0; i < s.Requests; i++ {
 		r.countRequest()
 	}
-	picked := map[string]bool{}
-	for i := 0; i < 300 && s.Picks != nil; i++ {
-		picked[r.pick(now, s.Tried).ID] = true
+	if s.Within == 0 {
+		s.Within = 300
 	}
-	if got := sortedKeys(picked); fmt.Sprint(got) != fmt.Sprint(s.Picks) {
-		return fmt.Errorf("picked %v, want %v", got, s.Picks)
+	for run := 0; run < 300/s.Within && s.Picks != nil; run++ {
+		picked := map[string]bool{}
+		for i := 0; i < s.Within; i++ {
+			picked[r.pick(now, s.Tried).ID] = true
+		}
+		if got := sortedKeys(picked); fmt.Sprint(got) != fmt.Sprint(s.Picks) {
+			return fmt.Errorf("picked %v, want %v", got, s.Picks)
+		}
 	}
 	for i := 0; s.Retries != nil && i <= *s.Retries; i++ {
 		if isGranted := r.takeRetry(); isGranted != (i < *s.Retries) {

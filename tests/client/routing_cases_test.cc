@@ -54,9 +54,12 @@ void run_case(const Json& routing_case) {
     } else if (step.contains("advance_ms")) {
       now += milliseconds(step.at("advance_ms").get<int>());
     } else {
-      std::set<std::string> picked;
-      for (int i = 0; i < 300; ++i) picked.insert(picker.pick(now)->id);
-      CHECK(picked == step.at("picks").get<std::set<std::string>>());
+      const int within = step.value("within", 300);
+      for (int run = 0; run < 300 / within; ++run) {
+        std::set<std::string> picked;
+        for (int i = 0; i < within; ++i) picked.insert(picker.pick(now)->id);
+        CHECK(picked == step.at("picks").get<std::set<std::string>>());
+      }
     }
   }
 }

@@ -9,6 +9,8 @@ const FAILURES_TO_EXCLUDE = 3;
 /** The retry budget is counted in requests, which keeps it an integer. */
 const REQUESTS_PER_RETRY = 5;
 const MAX_BUDGET = 50 * REQUESTS_PER_RETRY;
+/** Multiples of the golden ratio spread evenly, so even a short run of picks follows the weights. */
+const ROTATION_STEP = (Math.sqrt(5) - 1) / 2;
 
 export type Outcome = "unreachable" | "failure" | "success";
 
@@ -31,6 +33,8 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
   #entries = new Map<string, Entry<T>>();
   #candidates: Entry<T>[] = [];
   #budget = MAX_BUDGET;
+  /** The position of the rotation, as a fraction of the total weight. */
+  #position = Math.random();
 
   constructor(near = "") {
     this.#near = near;
@@ -52,9 +56,9 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
     const included = narrow(untried, (entry) => !isExcluded(entry, time));
     const nearest = included.reduce((max, entry) => Math.max(max, entry.nearness), 0);
     const choices = included.filter((entry) => entry.nearness === nearest);
-    let rest = Math.random() * choices.reduce((sum, { instance }) => sum + instance.weight, 0);
-    const weighted = choices.find(({ instance }) => (rest -= instance.weight) < 0);
-    return (weighted ?? choices[Math.floor(Math.random() * choices.length)])?.instance;
+    this.#position = (this.#position + ROTATION_STEP) % 1;
+    let rest = Math.floor(this.#position * choices.reduce((sum, entry) => sum + shareOf(entry), 0));
+    return choices.find((entry) => (rest -= shareOf(entry)) < 0)?.instance;
   }
 
   record(target: Target, outcome: Outcome): void {
@@ -90,6 +94,11 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
     const known = this.#entries.get(id);
     return known?.instance.address === address && known.instance.port === port ? known : undefined;
   }
+}
+
+/** An instance with weight 0 is a candidate only if all weights are 0. They then count as equal. */
+function shareOf({ instance }: Entry<{ readonly weight: number }>): number {
+  return instance.weight || 1;
 }
 
 function isExcluded({ exclusion }: Entry<unknown>, time: number): boolean {

@@ -173,7 +173,7 @@ export class Resolver implements Disposable {
     return this.#isLastKnown;
   }
 
-  /** Returns a random instance in proportion to the weights, or undefined if no instance is available. */
+  /** Rotates through the instances in proportion to their weights. Returns undefined if none is available. */
   pick(): Instance | undefined {
     return this.picker.pick();
   }

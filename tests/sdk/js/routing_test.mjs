@@ -22,8 +22,11 @@ for (const { name, near, steps } of CASES) {
       } else if ("advance_ms" in step) {
         time += step.advance_ms;
       } else if ("picks" in step) {
-        const picked = new Set(repeat(300, () => picker.pick(step.tried)?.id));
-        assert.deepEqual(picked, new Set(step.picks), `step ${index}`);
+        const { within = 300 } = step;
+        for (let run = 0; run < 300 / within; run++) {
+          const picked = new Set(repeat(within, () => picker.pick(step.tried)?.id));
+          assert.deepEqual(picked, new Set(step.picks), `step ${index}`);
+        }
       } else if ("requests" in step) {
         repeat(step.requests, () => picker.countRequest());
       } else {

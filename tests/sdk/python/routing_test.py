@@ -36,7 +36,9 @@ class Cases(unittest.TestCase):
             self.time_ms += step["advance_ms"]
         elif "picks" in step:
             tried = [key_of(listed[name]) for name in step.get("tried", ())]
-            self.assertEqual({rotation.pick(tried).id for _ in range(300)}, set(step["picks"]), step)
+            within = step.get("within", 300)
+            for _ in range(300 // within):
+                self.assertEqual({rotation.pick(tried).id for _ in range(within)}, set(step["picks"]), step)
         elif "requests" in step:
             for _ in range(step["requests"]):
                 rotation.budget.add_request()

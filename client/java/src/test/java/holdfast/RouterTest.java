@@ -41,9 +41,12 @@ class RouterTest {
                 now.addAndGet(step.number("advance_ms"));
             } else if (step.has("picks")) {
                 List<Instance> tried = step.texts("tried").stream().map(id -> find(router, id)).toList();
-                Stream<String> picks =
-                        Stream.generate(() -> router.pick(tried).orElseThrow().id()).limit(300);
-                assertEquals(Set.copyOf(step.texts("picks")), picks.collect(Collectors.toSet()), label);
+                long within = step.has("within") ? step.number("within") : 300;
+                repeat(300 / within, () -> {
+                    Stream<String> picks =
+                            Stream.generate(() -> router.pick(tried).orElseThrow().id()).limit(within);
+                    assertEquals(Set.copyOf(step.texts("picks")), picks.collect(Collectors.toSet()), label);
+                });
             } else if (step.has("requests")) {
                 repeat(step.number("requests"), router::countRequest);
             } else {
