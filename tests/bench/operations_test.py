@@ -169,8 +169,7 @@ class Failover(unittest.TestCase):
 
     def test_a_stopped_member_goes_on_at_the_end(self):
         with Cluster(members=1) as cluster:
-            done = bench(cluster, "failover", "--kill", cluster.servers["n1"].pid, "--stop", "--kill-after", "0.2", "--duration",
-                         "0.5", "--call-timeout", 100)
+            done = bench(cluster, "failover", "--kill", cluster.servers["n1"].pid, "--stop", "--kill-after", "0.2", "--duration", "0.5")
             self.assertEqual(done.returncode, 1, done)
             cluster.ok("put", "k", "it answers")
 
