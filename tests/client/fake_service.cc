@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "tests/client/fake_interfaces.h"
+#include "tests/server/ports.h"
 
 namespace holdfast::fake {
 
@@ -27,13 +28,15 @@ Service::~Service() {
 }
 
 void Service::run_thread(int members, std::promise<void> ready) {
+  // The ports stay reserved, so that no other process takes the port of a stopped member.
+  const holdfast::test::Ports ports(static_cast<std::size_t>(members));
   net::EventLoop loop;
   IgnoreErrors ignore;
   loop_ = &loop;
   tasks_ = kj::heap<kj::TaskSet>(ignore);
   members_.resize(static_cast<std::size_t>(members));
-  endpoints_.resize(members_.size(), "127.0.0.1:0");
   for (int member = 0; member < members; ++member) {
+    endpoints_.push_back(holdfast::test::local(ports[static_cast<std::size_t>(member)]));
     listen(member);
   }
   ready.set_value();
@@ -52,13 +55,11 @@ void Service::post(std::function<void()> task) {
 }
 
 void Service::listen(int member) {
-  auto& place = endpoints_[static_cast<std::size_t>(member)];
-  auto endpoint = parse_endpoint(place);
-  auto listener = net::Listener::open(
-      *loop_, endpoint ? *endpoint : Endpoint{"127.0.0.1", 0}, {.encryption = encryption_},
-      [this, member](net::Socket socket) { accept(member, std::move(socket)); });
+  const Endpoint endpoint = parse_endpoint(endpoints_[static_cast<std::size_t>(member)]).value();
+  auto listener =
+      net::Listener::open(*loop_, endpoint, {.encryption = encryption_},
+                          [this, member](net::Socket socket) { accept(member, std::move(socket)); });
   INVARIANT(listener, "a test needs its member to listen");
-  place = (*listener)->endpoint().to_string();
   members_[static_cast<std::size_t>(member)].listener = std::move(*listener);
 }
 
