@@ -1,11 +1,12 @@
 #include <string>
 
 #include "tests/catch.h"
-#include "tests/client/options.h"
+#include "tests/client/manual_time.h"
 
 using namespace holdfast::client;
 using holdfast::fake::eventually;
 using holdfast::fake::Fault;
+using holdfast::fake::ManualTime;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
 using holdfast::fake::World;
@@ -15,8 +16,8 @@ using namespace std::chrono_literals;
 namespace {
 
 /// A service with a backup of several pieces, the last of them no whole one.
-struct Backups {
-  Backups() {
+struct Backups : ManualTime {
+  Backups() : ManualTime(2) {
     for (int i = 0; i < 200'000; ++i) content += std::to_string(i);
     service.world([&](World& world) { world.backup = content; });
   }
@@ -30,7 +31,6 @@ struct Backups {
     return eventually([&] { return service.world([](World& world) { return world.backups; }) == 0; });
   }
 
-  Service service{2};
   std::string content;
   std::string taken;
 };
@@ -38,7 +38,7 @@ struct Backups {
 }  // namespace
 
 TEST_CASE_METHOD(Backups, "a backup arrives whole and in order, and is then released") {
-  Client client(options_for(service));
+  Client& client = connect();
   const auto saved = client.backup(append());
   REQUIRE(saved);
   CHECK(saved->bytes == taken.size());
@@ -50,7 +50,7 @@ TEST_CASE_METHOD(Backups, "a backup arrives whole and in order, and is then rele
 }
 
 TEST_CASE_METHOD(Backups, "a backup that does not match its digest is an error") {
-  Client client(options_for(service));
+  Client& client = connect();
   service.on_call("file.read", 2, [](World& world) { world.backup[300'000] ^= 1; });
   const auto saved = client.backup(append());
   REQUIRE_FALSE(saved);
@@ -60,7 +60,7 @@ TEST_CASE_METHOD(Backups, "a backup that does not match its digest is an error")
 }
 
 TEST_CASE_METHOD(Backups, "a backup whose connection breaks is unavailable, and is not started again") {
-  Client client(options_for(service));
+  Client& client = connect();
   service.fault("file.read", {Kind::kLoseCall});
   const auto saved = client.backup(append());
   REQUIRE_FALSE(saved);
@@ -74,7 +74,7 @@ TEST_CASE_METHOD(Backups,
                  "a member that stops answering during a backup is given up after the call timeout") {
   auto options = options_for(service);
   options.call_timeout = 300ms;
-  Client client(options);
+  Client& client = connect(options);
   const auto saved = client.backup([&](std::string_view, const BackupInfo&) -> Result<void> {
     service.freeze_member(0);
     service.freeze_member(1);
@@ -85,7 +85,7 @@ TEST_CASE_METHOD(Backups,
 }
 
 TEST_CASE_METHOD(Backups, "the caller can end a backup with an error of its own") {
-  Client client(options_for(service));
+  Client& client = connect();
   const auto saved = client.backup([](std::string_view, const BackupInfo&) -> Result<void> {
     return tl::unexpected(Error{Errc::kLimitExceeded, "the disk is full"});
   });
@@ -95,7 +95,7 @@ TEST_CASE_METHOD(Backups, "the caller can end a backup with an error of its own"
 }
 
 TEST_CASE_METHOD(Backups, "a backup that could not be started is retried") {
-  Client client(options_for(service));
+  Client& client = connect();
   service.fault("cluster.backup", {Kind::kRefuse, holdfast::Errc::kNotLeader});
   service.fault("cluster.backup", {Kind::kLoseCall});
   CHECK(client.backup(append()));

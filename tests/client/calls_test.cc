@@ -3,12 +3,13 @@
 #include <set>
 
 #include "tests/catch.h"
-#include "tests/client/options.h"
+#include "tests/client/manual_time.h"
 #include "tests/net/loopback.h"
 
 using namespace holdfast::client;
 using holdfast::fake::eventually;
 using holdfast::fake::Fault;
+using holdfast::fake::ManualTime;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
 using holdfast::fake::World;
@@ -123,9 +124,10 @@ TEST_CASE("a refusal that had no effect is repeated, also without a session") {
   CHECK(service.calls("config.put") == 3);
 }
 
-TEST_CASE("a session that ended before the write was sent is replaced, and its stamps are not used again") {
-  Service service;
-  Client client(options_for(service, 30s));
+TEST_CASE_METHOD(
+    ManualTime,
+    "a session that ended before the write was sent is replaced, and its stamps are not used again") {
+  Client& client = connect(options_for(service, 30s));
   REQUIRE(client.put("/a", "1"));
   auto session = service.world([](World& world) { return world.stamps.back().session; });
   service.world([&](World& world) { world.end_lease(session); });
@@ -135,9 +137,9 @@ TEST_CASE("a session that ended before the write was sent is replaced, and its s
   CHECK(service.world([](World& world) { return world.entries["/a"].version; }) == 2);
 }
 
-TEST_CASE("a write that may have taken effect under a session that then ended is unknown") {
-  Service service;
-  Client client(options_for(service, 30s));
+TEST_CASE_METHOD(ManualTime,
+                 "a write that may have taken effect under a session that then ended is unknown") {
+  Client& client = connect(options_for(service, 30s));
   REQUIRE(client.put("/a", "1"));
   service.fault("config.put", {Kind::kLoseAnswer});
   // The answer is lost and the session with it, before the repetition comes.
@@ -148,9 +150,8 @@ TEST_CASE("a write that may have taken effect under a session that then ended is
   CHECK(service.world([](World& world) { return world.entries["/a"].version; }) == 2);
 }
 
-TEST_CASE("a lease that the write names is told apart from the session") {
-  Service service;
-  Client client(options_for(service, 30s));
+TEST_CASE_METHOD(ManualTime, "a lease that the write names is told apart from the session") {
+  Client& client = connect(options_for(service, 30s));
   auto refused = client.put("/a", "1", {.lease = {424242}});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Errc::kLeaseNotFound);
@@ -160,8 +161,9 @@ TEST_CASE("a lease that the write names is told apart from the session") {
 }
 
 TEST_CASE("a member that dies is replaced without the caller noticing") {
-  Service service(3);
-  Client client(options_for(service, 30s));
+  ManualTime time(3);
+  Service& service = time.service;
+  Client& client = time.connect(options_for(service, 30s));
   REQUIRE(client.put("/a", "1"));
   int used = service.calls_at(0, "config.put") == 1 ? 0 : service.calls_at(1, "config.put") == 1 ? 1 : 2;
   service.stop_member(used);
@@ -247,9 +249,10 @@ TEST_CASE("a revocation whose answer was lost is done, not refused") {
 }
 
 TEST_CASE("the status comes from whichever member answers") {
-  Service service(3);
+  ManualTime time(3);
+  Service& service = time.service;
   service.stop_member(0);
-  Client client(options_for(service, 30s));
+  Client& client = time.connect(options_for(service, 30s));
   auto status = client.status();
   REQUIRE(status);
   CHECK(status->leader == "n1");
@@ -279,8 +282,7 @@ TEST_CASE("a busy client goes to the leader by itself") {
   CHECK(eventually([&] { return client.put("/a", "x") && service.calls_at(2, "config.put") > 0; }));
 }
 
-TEST_CASE("a closed client ends its session") {
-  Service service;
+TEST_CASE_METHOD(ManualTime, "a closed client ends its session") {
   {
     Client client(options_for(service, 30s));
     REQUIRE(client.put("/a", "1"));

@@ -358,8 +358,8 @@ TEST_CASE_METHOD(ManualTime,
   CHECK(is_listed());
 }
 
-TEST_CASE("a client that is destroyed deregisters its instances before it ends their leases") {
-  Service service;
+TEST_CASE_METHOD(ManualTime,
+                 "a client that is destroyed deregisters its instances before it ends their leases") {
   auto client = std::make_unique<Client>(options_for(service));
   const auto registration = client->register_instance("web", {.id = "1"});
   REQUIRE(registration);

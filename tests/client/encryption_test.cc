@@ -115,8 +115,9 @@ TEST_CASE("wrong options are what every call returns") {
 
 TEST_CASE("a client with a certificate is served by members that require one") {
   const Certificates made;
-  Service service(2, made.for_members(Callers::kMustBeCertified));
-  Client client(with_tls(service, {.certs = made.issue("web", false)}));
+  ManualTime time(2, made.for_members(Callers::kMustBeCertified));
+  Service& service = time.service;
+  Client& client = time.connect(with_tls(service, {.certs = made.issue("web", false)}));
   REQUIRE(client.put("/a", "1"));
   service.break_connections();
   CHECK(client.get("/a")->entries.at(0).value == "1");

@@ -239,8 +239,7 @@ TEST_CASE("a caller of one thread gives up by what it answers while it waits") {
   CHECK(eventually([&] { return claims(service, "q") == 1; }));
 }
 
-TEST_CASE("a closed client gives up what it holds and what it waits for") {
-  Service service;
+TEST_CASE_METHOD(ManualTime, "a closed client gives up what it holds and what it waits for") {
   Client other(options_for(service));
   auto held = other.lock("q");
   REQUIRE(held);

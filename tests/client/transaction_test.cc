@@ -1,8 +1,9 @@
 #include "tests/catch.h"
-#include "tests/client/options.h"
+#include "tests/client/manual_time.h"
 
 using namespace holdfast::client;
 using holdfast::fake::Fault;
+using holdfast::fake::ManualTime;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
 using holdfast::fake::World;
@@ -87,9 +88,9 @@ TEST_CASE("a transaction without a session whose answer was lost is unknown, and
   CHECK(service.calls("config.transact") == 1);
 }
 
-TEST_CASE("a lease that a step names is told apart from the session, however deep the step is") {
-  Service service;
-  Client client(options_for(service, 30s));
+TEST_CASE_METHOD(ManualTime,
+                 "a lease that a step names is told apart from the session, however deep the step is") {
+  Client& client = connect(options_for(service, 30s));
   const Transaction attached{.then = {PutStep{.key = "/a", .value = "1", .lease = {424242}}}};
   for (const Transaction& transaction : {attached, Transaction{.then = {attached}}}) {
     const auto refused = client.transact(transaction);

@@ -58,8 +58,9 @@ TEST_CASE("a watch delivers every change of its range from its first revision on
 }
 
 TEST_CASE("a watch that is rejected as overloaded is retried at the same member") {
-  Service service(2);
-  Client client(options_for(service));
+  ManualTime time(2);
+  Service& service = time.service;
+  Client& client = time.connect(options_for(service));
   for (int i = 0; i < 3; ++i) service.fault("config.watch", {Kind::kRefuse, holdfast::Errc::kOverloaded});
   auto watch = client.watch("/a");
   REQUIRE(watch);
@@ -123,44 +124,49 @@ TEST_CASE("a member that follows another leader than before is asked anew, and n
 }
 
 TEST_CASE("a client goes on when every member that it was started with has been replaced") {
-  Service service(4);
+  ManualTime time(4);
+  Service& service = time.service;
   service.set_members({0, 1});
   auto options = options_for(service);
   options.endpoints.resize(2);
-  Client client(options);
+  Client& client = time.connect(options);
   auto watch = client.watch("/", {.prefix = true});
   REQUIRE(watch);
   auto registered = client.register_instance("web", {.id = "1"}, {.ttl = 600ms});
   REQUIRE(registered);
+  time.clock.advance(1s);  // the first keepalive opens the second connection
   const int before = service.calls("cluster.endpoints");
   service.set_members({2, 3});
   // Both of its connections have heard, and ask for what comes next.
-  REQUIRE(eventually([&] { return service.calls("cluster.endpoints") >= before + 2; }));
+  REQUIRE(time.clock.advance_until([&] { return service.calls("cluster.endpoints") >= before + 2; }));
   service.stop_member(0);
   service.stop_member(1);
   put(service, "/k", "after");
+  time.clock.advance(5s);
   CHECK(take(*watch, 1) == std::vector<std::string>{"after"});
   auto kept = [&] {
     return service.calls_at(2, "leases.keepAlive") + service.calls_at(3, "leases.keepAlive");
   };
-  CHECK(eventually([&] { return kept() > 1; }));
+  CHECK(kept() > 1);
 }
 
 TEST_CASE("keepalives that begin when the first members are gone go to the others") {
-  Service service(2);
+  ManualTime time(2);
+  Service& service = time.service;
   service.set_members({0});
   auto options = options_for(service);
   options.endpoints.resize(1);
-  Client client(options);
+  Client& client = time.connect(options);
   // The first one is due after a third of the TTL.
   auto registered = client.register_instance("web", {.id = "1"}, {.ttl = 1500ms});
   REQUIRE(registered);
   // It asks again once it has heard.
-  REQUIRE(eventually([&] { return service.calls("cluster.endpoints") >= 2; }));
+  REQUIRE(time.clock.advance_until([&] { return service.calls("cluster.endpoints") >= 2; }));
   service.set_members({1});
-  REQUIRE(eventually([&] { return service.calls("cluster.endpoints") >= 3; }));
+  REQUIRE(time.clock.advance_until([&] { return service.calls("cluster.endpoints") >= 3; }));
+  REQUIRE(service.calls("leases.keepAlive") == 0);
   service.stop_member(0);
-  CHECK(eventually([&] { return service.calls_at(1, "leases.keepAlive") > 0; }));
+  CHECK(time.clock.advance_until([&] { return service.calls_at(1, "leases.keepAlive") > 0; }));
 }
 
 TEST_CASE_METHOD(ManualTime,
