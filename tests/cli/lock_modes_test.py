@@ -1,11 +1,15 @@
 """Modes and terms of lock, unlock, and elections: what the page's examples do not show."""
+import os
 import signal
 import time
 import unittest
 
+import bulk
 from background import in_background, load_tests  # noqa: F401
 from claims import Claims
 from cluster import BIN, eventually
+from command_clock import ClockedCommand
+from faults import Faulty
 
 # A watch of locks repeats its request after 5 s, and would then find a change that it was not notified of.
 BEFORE_NEXT_POLL = 4
@@ -144,39 +148,60 @@ class Losses(Claims):
         self.assertEqual(self.run_cli("locks", "stuck", "--holds", token).status, 1)
         self.assertRegex(self.cluster.await_log("n1", "event=unlocked lock=stuck"), rf'event=unlocked lock=stuck token={token} owner=old by=ana why="it hangs"')
 
-    def start_cleaning_command(self, name, ttl, seconds):
-        """Returns a holder whose command prints "terminated" on SIGTERM, and "cleaned" after `seconds`."""
-        script = f"trap 'echo terminated; sleep {seconds}; echo cleaned; exit' TERM; echo ready; while :; do sleep 0.05; done"
-        holder = self.claim("old", "lock", name, "--ttl", ttl, "--", "sh", "-c", script)
-        self.assertEqual((holder.json()["lock"], holder.line()), (name, "ready"))
+
+@in_background
+class GracePeriods(Claims):
+    """supervisor_test.cc checks the exact times. All durations here are on the holder's clock, and the member's clock is stopped."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Faulty(members=1))
+        cls.cluster.ok("put", "ready", "yes")
+        cls.cluster.freeze_time()
+
+    def terminate_holder(self, name, take_away):
+        """Returns a holder whose command has received SIGTERM, and cleans up until its input is closed."""
+        script = "trap 'echo terminated; read line; echo cleaned; exit' TERM; echo $$; read line"
+        holder = ClockedCommand(self.cluster, "lock", name, "--ttl", "6s", "--", "sh", "-c", script)
+        self.addCleanup(holder.close)
+        lease = holder.json()["lease"]
+        self.command = f"/proc/{int(holder.line())}"
+        take_away(lease)
+
+        def has_output():
+            """A member batches renewals until a timer expires or a linearizable read arrives. With a stopped clock, it needs the read."""
+            bulk.post(self.cluster.endpoints, "config/get", {"get": {"range": {"key": "ready"}}})
+            return holder.has_output()
+        # The renewal after 2 s reports the loss. Without a response, SIGTERM would follow after 3.9 s. The full grace period ends at 5.1 s.
+        self.assertLess(holder.run_until(has_output, "the command receives SIGTERM"), 3)
+        self.assertEqual(holder.line(), "terminated")
         return holder
 
     def assert_killed_while_cleaning(self, holder):
+        self.assertLess(holder.run_until(lambda: not os.path.exists(self.command), "the command is killed"), 1)
         self.assertEqual(holder.end(), 1)
         self.assertNotIn(b"cleaned", holder.rest + holder.process.stdout.read())
 
     def test_an_unlocked_command_may_clean_up_while_its_token_is_confirmed(self):
-        holder = self.start_cleaning_command("grace", "8s", 1)
-        self.ok("unlock", "grace")
-        self.assertEqual((holder.line(), holder.line(), holder.end()), ("terminated", "cleaned", 1))
+        holder = self.terminate_holder("grace", lambda _: self.ok("unlock", "grace"))
+        holder.run_for(1)
+        holder.process.stdin.close()
+        self.assertEqual((holder.line(), holder.end()), ("cleaned", 1))
 
     def test_the_grace_period_ends_when_the_cluster_stops_responding(self):
-        holder = self.start_cleaning_command("silent", "18s", 6)  # the full grace period is over 9 s
-        self.ok("unlock", "silent")
-        self.assertEqual(holder.line(), "terminated")
+        holder = self.terminate_holder("silent", lambda _: self.ok("unlock", "silent"))
+        holder.run_for(0.3)
+        self.assertTrue(os.path.exists(self.command), "a confirmation has extended the grace period")
         self.cluster.kill("n1", signal.SIGSTOP)
         self.addCleanup(self.cluster.kill, "n1", signal.SIGCONT)
+        holder.members = ()
         self.assert_killed_while_cleaning(holder)
 
     def test_unlock_now_allows_no_longer_grace_period(self):
-        holder = self.start_cleaning_command("forced", "12s", 3)
-        self.ok("unlock", "forced", "--now")
-        self.assert_killed_while_cleaning(holder)
+        self.assert_killed_while_cleaning(self.terminate_holder("forced", lambda _: self.ok("unlock", "forced", "--now")))
 
     def test_a_revoked_lease_allows_no_longer_grace_period(self):
-        holder = self.start_cleaning_command("revoked", "12s", 3)
-        self.ok("lease", "revoke", self.lock("revoked")["holders"][0]["lease"])
-        self.assert_killed_while_cleaning(holder)
+        self.assert_killed_while_cleaning(self.terminate_holder("revoked", lambda lease: self.ok("lease", "revoke", lease)))
 
 
 class Elections(Claims):

@@ -2,12 +2,12 @@
 import os
 import signal
 import subprocess
-import threading
 import time
 import unittest
 
 from background import in_background, load_tests  # noqa: F401
 from cluster import PATIENCE, eventually
+from command_clock import ClockedCommand
 from with_users import WithUsers, password_of
 
 
@@ -176,12 +176,13 @@ class Rotation(unittest.TestCase):
 
     def test_a_call_waits_for_a_file_that_is_being_rewritten(self):
         for secret in self.secrets():
-            holder = secret.spawn("lock", "deploy", stdin=subprocess.PIPE)
+            holder = ClockedCommand(self.cluster, *secret.options, "lock", "deploy")  # The call waits for at most 1 s.
             holder.line()
             secret.path.write_text("")  # first, so that no renewal finds the revoked secret in the file
             secret.revoke()
             holder.process.stdin.close()
-            threading.Timer(0.3, secret.rewrite).start()
+            holder.run_for(0.3)
+            secret.rewrite()
             self.assertEqual((holder.end(), holder.errors(), self.cluster.lock("deploy")[0]), (0, "", []))
 
     def test_a_secret_that_is_rejected_at_startup_or_cannot_be_read_again_ends_the_command(self):

@@ -1,5 +1,6 @@
-// Preloaded into a server to slow down its disk and to change its clocks. faults.py controls it through the
-// file that FAULT_FILE names. The directory FAULT_DIRECTORY can fail as a network file system does.
+// Preloaded into a server or a command to slow down its disk and to change its clocks. faults.py and
+// command_clock.py control it through the file that FAULT_FILE names. The directory FAULT_DIRECTORY can fail
+// as a network file system does.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -35,6 +36,7 @@ struct Faults {
   std::atomic<std::int64_t> wall_offset;
   std::atomic<std::int64_t> monotonic_stop;  ///< the time at which the clock stops, or 0
   std::atomic<std::int64_t> wall_stop;
+  std::atomic<std::int64_t> manual_time;  ///< replaces the monotonic clock and the boot clock, unless 0
   // The errno of an operation in FAULT_DIRECTORY, or 0.
   std::atomic<std::int64_t> lock_error;
   std::atomic<std::int64_t> directory_sync_error;
@@ -147,6 +149,9 @@ int clock_gettime(clockid_t clock, timespec* time) noexcept {
   if (clock == CLOCK_REALTIME)
     *time = to_timespec(limit_time(now, faults().wall_stop) + faults().wall_offset);
   if (clock == CLOCK_MONOTONIC) *time = to_timespec(limit_time(now, faults().monotonic_stop));
+  const std::int64_t manual_time = faults().manual_time;
+  if (manual_time != 0 && (clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME))
+    *time = to_timespec(manual_time);
   return result;
 }
 

@@ -1,13 +1,21 @@
 """Members with slow disks, wrong clocks and failing file systems. fault_shim.cc implements the faults."""
 import os
+import pathlib
+import signal
 import struct
 import time
 from collections.abc import Sequence
 
 from cluster import BIN, Cluster
 
-FIELDS = ("sync_time", "wall_offset", "monotonic_stop", "wall_stop", "lock_error", "directory_sync_error", "read_error", "size_error")
+FIELDS = ("sync_time", "wall_offset", "monotonic_stop", "wall_stop", "manual_time",
+          "lock_error", "directory_sync_error", "read_error", "size_error")
 HUNG = 3600  # the time of a sync that does not return during a test
+
+
+def shim_variables(fault_file: pathlib.Path) -> dict[str, str]:
+    return {"LD_PRELOAD": str(BIN / "libfault_shim.so"), "FAULT_FILE": str(fault_file),
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
 
 
 class Faulty(Cluster):
@@ -18,8 +26,7 @@ class Faulty(Cluster):
         return path
 
     def server_environment(self, name):
-        return os.environ | {"LD_PRELOAD": str(BIN / "libfault_shim.so"), "FAULT_FILE": str(self.fault_file(name)),
-                             "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        return os.environ | shim_variables(self.fault_file(name))
 
     def set_fault(self, field, seconds, names):
         self.set_field(field, round(seconds * 1e9), names)
@@ -44,3 +51,13 @@ class Faulty(Cluster):
         """Suspend the members first, because a member must never see its monotonic clock go back."""
         self.set_fault("monotonic_stop", time.monotonic(), ())
         self.set_fault("wall_stop", time.time(), ())
+
+    def freeze_time(self) -> None:
+        """Stops the clocks of running members. From then on, no timeout expires and no election starts."""
+        for server in self.servers.values():
+            server.send_signal(signal.SIGSTOP)
+        for server in self.servers.values():
+            os.waitpid(server.pid, os.WUNTRACED)
+        self.stop_clocks()
+        for server in self.servers.values():
+            server.send_signal(signal.SIGCONT)

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import background
 from cluster import PATIENCE, Cluster, eventually, free_ports
+from command_clock import ClockedCommand
 from with_users import WithUsers, password_of
 
 load_tests = background.load_tests
@@ -104,8 +105,8 @@ class NewCluster(UsersCase):
         for request in ANONYMOUS_REQUESTS[::2]:
             self.assertIn(status_of(cluster, "n1", *request), (500, 503), request)
         for words in (("get", "k", "--serializable"), ("put", "k", "v"), ("user", "add", "eve", "--no-password")):
-            done = cluster.run(*words, options=("--timeout", "1s"))
-            self.assertEqual((done.status, b"initial users" in done.err), (3, True), done)
+            command = ClockedCommand(cluster, "--timeout", "1s", *words)
+            self.assertEqual((command.end(), "initial users" in command.errors()), (3, True), command.errors())
         with socket.socket(type=socket.SOCK_DGRAM) as dns:
             dns.settimeout(PATIENCE)
             dns.sendto(SERVICE_QUERY, ("127.0.0.1", dns_port))
