@@ -1,11 +1,16 @@
 """Imports, watches and the leadership transfer when a member stops. defaults_test.py covers locks, registrations and writes."""
 import json
+import pathlib
 import signal
+import sys
 import unittest
 
-import bulk
 from cluster import FIXED_LEADER, Cluster, connections, eventually
 from load import Load, stored
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "sdk"))
+
+from fault_proxy import FaultProxy  # noqa: E402
 
 
 class Failover(unittest.TestCase):
@@ -19,17 +24,23 @@ class Failover(unittest.TestCase):
             file = cluster.dir / "many.json"
             file.write_text(json.dumps({"prefix": "many/", "entries": [{"key": f"{number:05}", "value": "x"} for number in range(20_000)]}),
                             encoding="utf-8")
-            leader = cluster.leader()
+            proxies = {name: FaultProxy(port) for name, port in cluster.client_ports.items()}
+            for proxy in proxies.values():
+                self.addCleanup(proxy.refuse)
+                # The import writes 128 keys at a time. The response to its third write is withheld, and its fourth write cannot pass.
+                proxy.withhold_response("many/00300")
+                proxy.stall(lambda connection: b"many/004" in connection.pending_request)
+            importing = cluster.spawn("import", file, "--no-discovery", endpoints=",".join(proxy.address for proxy in proxies.values()))
 
             def written():
-                """Uses HTTP, because the import can finish in the time that a command needs to start."""
-                get = {"range": {"prefix": "many/"}, "limit": 1, "serializable": True}
-                count = bulk.post(cluster.endpoint(leader), "config/get", {"get": get})[1]["count"]
-                return count if count > 300 else 0
-            importing = cluster.spawn("import", file)
-            count = eventually(written, "some keys are there")
+                return len(cluster.ok("get", "many/", "--prefix", "--keys-only")["entries"])
+            eventually(lambda: written() > 300, "some keys are there")
+            leader = cluster.leader()
             cluster.kill(leader)
-            self.assertLess(count, 20_000, "the leader died in the middle")
+            self.assertLess(written(), 20_000, "the leader died in the middle")
+            proxies.pop(leader).refuse()
+            for proxy in proxies.values():
+                proxy.heal()
             self.assertEqual(len(importing.json(60)["changes"]), 20_000)
             self.assertEqual(importing.end(), 0, importing.errors())
             found = cluster.ok("get", "many/", "--prefix", "--keys-only")["entries"]
