@@ -5,8 +5,9 @@ import os
 import re
 import shlex
 import subprocess
-from typing import Match
+from typing import Any, Match
 
+from cluster import eventually
 from servers import Cluster
 
 PATIENCE_SECONDS = 60.0
@@ -43,7 +44,8 @@ class Etcdctl:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.leases = itertools.count(1)
-        listed = json.loads(self.raw("member", "list", "-w", "json").stdout)
+        listed = eventually(self.complete_member_list, "every member has published its client URL", PATIENCE_SECONDS)
+        self.catch_up()
         self.names = {"CLUSTER": f"{listed['header']['cluster_id']:x}", "FILE": str(cluster.path / "file")}
         members = sorted(listed["members"], key=lambda member: int(member["ID"]))
         self.clients = [str(member["clientURLs"][0]).removeprefix("http://") for member in members]
@@ -59,9 +61,19 @@ class Etcdctl:
             command = re.sub(rf"\b{name}\b", value, command)
         return ["etcdctl", *PATIENTLY, "--endpoints", endpoints, *shlex.split(command)]
 
-    def raw(self, *words: str) -> "subprocess.CompletedProcess[str]":
-        return subprocess.run(["etcdctl", *PATIENTLY, "--endpoints", self.cluster.clients[0], *words], env=ENVIRONMENT, capture_output=True, text=True,
-                              timeout=PATIENCE_SECONDS, check=True)
+    def raw(self, *words: str, member: int = 0) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run(["etcdctl", *PATIENTLY, "--endpoints", self.cluster.clients[member], *words], env=ENVIRONMENT,
+                              capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=True)
+
+    def complete_member_list(self) -> Any:
+        """Returns None while a member lacks its client URL, which the member publishes after the first election."""
+        listed = json.loads(self.raw("member", "list", "-w", "json").stdout)
+        return listed if all("clientURLs" in member for member in listed["members"]) else None
+
+    def catch_up(self) -> None:
+        """etcd lists members and leases from its local state, which is current after a linearizable read."""
+        for member in range(len(self.cluster.clients)):
+            self.raw("get", "revision", member=member)
 
     def revision(self) -> int:
         """The newest one."""
@@ -70,7 +82,12 @@ class Etcdctl:
     def revoke_leases(self) -> None:
         """Those that earlier commands left."""
         for lease in self.raw("lease", "list").stdout.split()[3:]:
-            self.raw("lease", "revoke", lease)
+            try:
+                self.raw("lease", "revoke", lease)
+            except subprocess.CalledProcessError as error:
+                if "requested lease not found" not in error.stderr:  # The lease can expire after it was listed.
+                    raise
+        self.catch_up()
 
     def begin(self, command: str, member: int, stdin: str) -> "subprocess.Popen[str]":
         with_input = subprocess.Popen(self.words(command, member), env=ENVIRONMENT, stdin=subprocess.PIPE, stdout=subprocess.PIPE,

@@ -8,7 +8,8 @@ import signal
 import time
 import unittest
 
-from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
+from cluster import FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, eventually
+from faults import Faulty
 
 ROUNDS = 30
 APP = {"key": "app/", "range_end": "app0"}
@@ -51,11 +52,14 @@ class Connection(http.client.HTTPConnection):
 class OwnWrites(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(3, options=STABLE_LEADER))
+        cls.cluster = cls.enterClassContext(Faulty(3, options=FIXED_LEADER))
+        leader = cls.cluster.leader()
+        cls.follower = next(name for name in cls.cluster.names if name != leader)
+        cls.cluster.ok("put", "color", "red", "--no-discovery", endpoints=cls.cluster.endpoint(cls.follower))
+        # A follower holds a read for at most 1 s, which a stall of the leader can exceed. Partition tests that limit.
+        cls.cluster.freeze_time()
 
     def setUp(self):
-        leader = self.cluster.leader()
-        self.follower = next(name for name in self.cluster.names if name != leader)
         self.writer, self.reader = self.connect(), self.connect()
 
     def connect(self):
