@@ -104,13 +104,16 @@ function pagesOf(t) {
       problems.push("user data was interpreted as HTML");
     }
     const problems = pages.flatMap((opened) => opened.problems);
+    // Closing a page makes its unfinished route handlers throw, which would fail the whole file.
+    const open = pages.filter(({ page }) => !page.isClosed());
+    await Promise.all(open.map(({ page }) => page.unrouteAll({ behavior: "ignoreErrors" })));
     await Promise.all(pages.map(({ owned }) => owned.close()));
     assert.deepEqual(problems, []);
   });
   return pages;
 }
 
-export async function openPage(t, target, hash = "#/", { context, login, host, ...options } = {}) {
+export async function openPage(t, target, hash = "#/", { context, login, host, failing, ...options } = {}) {
   const url = new URL(hash, await consoleUrl(target));
   if (host) url.hostname = host;
   browser ??= launchBrowser();
@@ -118,6 +121,7 @@ export async function openPage(t, target, hash = "#/", { context, login, host, .
   const page = await (context ?? (await (await browser).newContext({ ...defaults, ...options }))).newPage();
   page.setDefaultTimeout(TIMEOUT_MS);
   pagesOf(t).push({ page, problems: recordProblems(page, url.host), owned: context ? page : page.context() });
+  if (failing) expectFailedRequests(page, failing);
   await page.goto(url.href);
   if (login) await logIn(page, login);
   return page;

@@ -147,8 +147,7 @@ test("without a quorum, the report names the missing member and still lists the 
   await eventually(() => pair.call("cluster/setQuota", quota));
   await pair.call("cluster/quotas");
   await pair.members[1].kill();
-  const page = await openPage(t, pair, "#/clients");
-  expectFailedRequests(page, /\/v1\//);
+  const page = await openPage(t, pair, "#/clients", { failing: /\/v1\// });
   await page.getByText("The clients of n2 are missing").waitFor();
   await rowWith(page, "Accounts", "127.0.0.1").waitFor();
   await expectRows(page, "Quotas", [/^all keys \* /]);

@@ -4,9 +4,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { test } from "node:test";
-import {
-  checkView, consoleUrl, eventually, expectFailedRequests, openPage, startCluster,
-} from "./harness.mjs";
+import { checkView, consoleUrl, eventually, openPage, startCluster } from "./harness.mjs";
 
 const cluster = await startCluster({ size: 3 });
 const [member, ...others] = cluster.members;
@@ -94,8 +92,7 @@ async function timeToReport(page, cause) {
 for (const [name, { cause, repair, message }] of Object.entries(faults)) {
   test(`a member that is ${name} is reported within 3 s, and the page recovers`, async (t) => {
     await eventually(() => put("before"));
-    const page = await openPage(t, member, "#/keys");
-    expectFailedRequests(page, /\/v1\//);
+    const page = await openPage(t, member, "#/keys", { failing: /\/v1\// });
     await listed(page, "before");
 
     // A loaded machine can delay any single attempt.
@@ -132,8 +129,8 @@ test("behind a load balancer, the sidebar stops naming a member that is gone", a
     pipeline(socket, connect(port, "127.0.0.1"), socket, () => {});
   });
   await once(balancer.listen(0, "127.0.0.1").unref(), "listening");
-  const page = await openPage(t, `http://127.0.0.1:${balancer.address().port}/ui/`, "#/keys");
-  expectFailedRequests(page, /\/v1\//);
+  const url = `http://127.0.0.1:${balancer.address().port}/ui/`;
+  const page = await openPage(t, url, "#/keys", { failing: /\/v1\// });
   // The periodic refresh of the session would also correct the name, but only after many seconds.
   await page.addInitScript(() => {
     const original = setInterval;

@@ -16,7 +16,10 @@ const valuesOf = async (prefix) =>
 
 async function preview(page, revision) {
   await button(page, `Roll back the folder to revision ${revision}`).first().click();
-  return page.getByRole("dialog");
+  const dialog = page.getByRole("dialog");
+  // The preview moves the dialog's buttons, and a click is lost if its target moves during the click.
+  await dialog.locator(".keys-preview").first().waitFor();
+  return dialog;
 }
 
 test("a rollback changes what the preview shows, and skips held keys unless they are included", async (t) => {

@@ -94,6 +94,8 @@ test("markup in names, values, authors and searches is shown as text", async (t)
   await review(page, () => `mine ${MARKUP}`);
   await shows(page.locator("ins"));
   await put(cluster, MARKUP, `theirs ${MARKUP}`, author);
+  // The notice moves the button, and a click is lost if its target moves while the mouse button is down.
+  await page.getByText("The key has changed during your edit").waitFor();
   await button(page, "Save").click();
   await shows(group(page, "Current value"));
   await shows(page.getByText(/^revision \d+ by/));

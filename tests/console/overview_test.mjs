@@ -35,7 +35,7 @@ test("a healthy cluster shows its members, totals and traffic", async (t) => {
   for (const text of ["Follower", "Healthy", "0 entries", member.version, id]) {
     await cell(page, follower, text);
   }
-  assert.match(await row(page, follower).innerText(), /\d KiB.*history.*\d.* of \d/s);
+  await expectText(row(page, follower), /\d KiB.*history.*\d.* of \d/);
   await page.getByRole("img", { name: /^Requests to n1.*All: between / }).waitFor();
 
   await eventually(async () => {
@@ -96,8 +96,8 @@ test("a frozen member is shown with its lag, and is not offered as the new leade
   const page = await openPage(t, leader);
   await cell(page, frozen, "0 entries");
   frozen.pause();
-  for (const value of ["1", "2", "3"]) await leader.call("config/put", { put: { key: "a", value } });
   await cell(page, frozen, "Unreachable");
+  for (const value of ["1", "2", "3"]) await leader.call("config/put", { put: { key: "a", value } });
   await row(page, frozen).getByText(/^([3-9]|\d\d+) entries$/).waitFor();
   await transferButton(page).click();
   const others = cluster.members.filter((member) => member !== leader && member !== frozen);
@@ -161,6 +161,8 @@ test("with users, each user sees and may do what the permissions allow", async (
   assert.equal(await transferButton(page).count(), 0);
   await checkView(page, "overview-restricted");
 
+  // A periodic refresh of the session can time out before the member reports that it has no leader.
+  for (const opened of [page, observerPage]) expectFailedRequests(opened, /auth\/show/);
   await Promise.all([second.kill(), third.kill()]);
   for (const opened of [page, observerPage]) {
     await verdict(opened, "The cluster has no leader");

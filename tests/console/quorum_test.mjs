@@ -1,20 +1,14 @@
 // Without a quorum, the console shows the member's own data, marks it as stale, and disables changes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  checkView,
-  eventually,
-  expectFailedRequests,
-  openPage,
-  screenshots,
-  startCluster,
-} from "./harness.mjs";
+import { checkView, eventually, openPage, screenshots, startCluster } from "./harness.mjs";
 import { incidentFixtures } from "./incident_fixtures.mjs";
 import { button, goTo, group, link, put } from "./keys_fixtures.mjs";
 import { lockFixtures } from "./lock_fixtures.mjs";
 import { expectRows, expectText, rowsOf } from "./page_text.mjs";
 
-const cluster = await startCluster({ size: 3 });
+// An unplanned election would fail the following writes or a login, which are not repeated.
+const cluster = await startCluster({ size: 3, options: ["--election-timeout", "3s"] });
 const [survivor, ...lost] = cluster.members;
 const { register, holdConsulLock } = incidentFixtures(cluster);
 
@@ -36,8 +30,7 @@ async function submitToken(page, token) {
 }
 
 test("the console works through the loss of the quorum and its return", async (t) => {
-  const page = await openPage(t, survivor, "#/keys/shop/database", { login: root });
-  expectFailedRequests(page, /\/v1\//);
+  const page = await openPage(t, survivor, "#/keys/shop/database", { login: root, failing: /\/v1\// });
   await button(page, "Delete").click();
   await Promise.all(lost.map((member) => member.kill()));
 
@@ -80,8 +73,7 @@ test("the console works through the loss of the quorum and its return", async (t
   });
 
   await t.test("a token logs in, and its permissions apply", async (nested) => {
-    const other = await openPage(nested, survivor);
-    expectFailedRequests(other, /\/v1\//);
+    const other = await openPage(nested, survivor, "#/", { failing: /\/v1\// });
     await other.getByText("A login with a password needs a quorum").waitFor();
     await button(other, "Token").click();
     await submitToken(other, "not-a-token");
@@ -109,8 +101,7 @@ test("the console works through the loss of the quorum and its return", async (t
 });
 
 test("logging out does not revoke a token that the user entered", async (t) => {
-  const page = await openPage(t, survivor);
-  expectFailedRequests(page, /\/v1\//);
+  const page = await openPage(t, survivor, "#/", { failing: /\/v1\// });
   await button(page, "Token").click();
   await submitToken(page, ana.token);
   await button(page, "Log out").click();

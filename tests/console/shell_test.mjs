@@ -37,8 +37,7 @@ test("on loopback, or with --ui write, the console offers changes", async (t) =>
 });
 
 test("a rejected host name is explained, and is not reported as an outage", async (t) => {
-  const page = await openPage(t, cluster, "icon.svg", { host: "other.test" });
-  expectFailedRequests(page, /\/v1\/|favicon/);
+  const page = await openPage(t, cluster, "icon.svg", { host: "other.test", failing: /\/v1\/|favicon/ });
   await page.goto(new URL("./", page.url()).href);
   await page.getByText("--allow-host other.test").waitFor();
   await page.getByText("Offline").waitFor();

@@ -32,6 +32,7 @@ test("unlock needs a reason, hits only the chosen holder, and waits for the leas
   const expected = ["unlock", "db", "--token", `${token}`, "--by", "console", "--reason", "it's stuck"];
   assert.deepEqual(await displayedArguments(dialog), expected);
   await unlockButton(dialog).click();
+  await dialog.waitFor({ state: "detached" });
   await expectRows(page, "Holders", [/reader-1 Shared/, /reader-2 Unlocked by console: it's stuck/]);
 
   dialog = await openUnlock(page, "its machine is off");
