@@ -4,10 +4,9 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 const [modulesDir, holdfastd, ...selected] = process.argv.slice(2).map((path) => resolve(path));
@@ -20,24 +19,18 @@ const folders = ["console", "tests/console"];
 const paths = selected.length > 0 ? selected.map((path) => relative(root, path)) : folders;
 const work = mkdtempSync(join(tmpdir(), "holdfast-console-"));
 
-async function freeAddresses(count) {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const addresses = servers.map((server) => `127.0.0.1:${server.address().port}`);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return addresses;
-}
-
 async function fetchOpenApi() {
-  const [client, peer] = await freeAddresses(2);
-  const options = ["--data-dir", join(work, "data"), "--listen", client, "--peer-listen", peer];
-  const member = spawn(holdfastd, options, { stdio: "ignore" });
+  const anyPort = "127.0.0.1:0";
+  const options = ["--data-dir", join(work, "data"), "--listen", anyPort, "--peer-listen", anyPort];
+  const member = spawn(holdfastd, options, { stdio: ["ignore", "ignore", "pipe"], timeout: 60_000 });
   const exited = once(member, "exit");
   try {
-    for (const deadline = Date.now() + 60_000; Date.now() < deadline && member.exitCode === null; ) {
-      const response = await fetch(`http://${client}/v1/openapi.json`).catch(() => undefined);
-      if (response?.ok) return await response.text();
-      await sleep(100);
+    for await (const line of createInterface({ input: member.stderr })) {
+      const endpoint = /event=ready .*endpoint=(\S+)/.exec(line)?.[1];
+      if (!endpoint) continue;
+      const response = await fetch(`http://${endpoint}/v1/openapi.json`);
+      if (response.ok) return await response.text();
+      break;
     }
     throw new Error(`${holdfastd} did not serve openapi.json`);
   } finally {
