@@ -8,6 +8,7 @@ import unittest
 from background import in_background, load_tests  # noqa: F401
 from cluster import PATIENCE, eventually
 from command_clock import ClockedCommand
+from faults import Faulty
 from with_users import WithUsers, password_of
 
 
@@ -48,9 +49,13 @@ class Secret:
         self.path.write_text(f"\ufeff{self.value.strip()}\r\n", encoding="utf-8")
 
 
+class Members(WithUsers, Faulty):
+    pass
+
+
 class Rotation(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(WithUsers(members=1))
+        self.cluster = self.enterContext(Members(members=1))
         self.cluster.enable()
         self.cluster.ok("put", "color", "blue")
 
@@ -175,6 +180,7 @@ class Rotation(unittest.TestCase):
         self.assertLess(time.monotonic() - rejected, 4)
 
     def test_a_call_waits_for_a_file_that_is_being_rewritten(self):
+        self.cluster.freeze_time()  # The holder renews its lease only while its own clock advances.
         for secret in self.secrets():
             holder = ClockedCommand(self.cluster, *secret.options, "lock", "deploy")  # The call waits for at most 1 s.
             holder.line()
