@@ -2,7 +2,6 @@
 import contextlib
 import http.client
 import json
-import os
 import pathlib
 import re
 import resource
@@ -69,10 +68,7 @@ class Waiting(unittest.TestCase):
             "/v1/config/watch": [{"range": {"key": "color"}}] * len(leases),
             "/v3/lock/lock": [{"name": "am9i", "lease": lease} for lease in leases]}
         # A request gives up its turn after 1 s. With the clock stopped, waiting requests that kept their turns would block the read.
-        self.cluster.kill("n1", signal.SIGSTOP)
-        os.waitpid(self.cluster.servers["n1"].pid, os.WUNTRACED)
-        self.cluster.stop_clocks()
-        self.cluster.kill("n1", signal.SIGCONT)
+        self.cluster.freeze_time()
         waiting = set()
         for path, bodies in kinds.items():
             with self.subTest(path):
