@@ -8,6 +8,7 @@ import sys
 
 MODULES = ("base schema raft lease lock registry config auth state node storage tls net peer rpc client "
            "console server cli examples tests bench packaging").split()
+C_SUFFIXES = (".h", ".c", ".cc")
 
 DOMAINS = {"lease", "lock", "registry", "config", "auth"}
 # Who may include whom: a folder, or a folder with a path inside it, and the folders it may name. It may always name itself.
@@ -101,7 +102,7 @@ MAX_FUNCTION = 70
 
 
 def sources(root):
-    return sorted(p for m in MODULES for p in (root / m).rglob("*") if p.suffix in (".h", ".cc") and p.is_file())
+    return sorted(p for m in MODULES for p in (root / m).rglob("*") if p.suffix in C_SUFFIXES and p.is_file())
 
 
 def console_sources(root):
@@ -201,7 +202,7 @@ def banned_words(root):
         text = path.read_text()
         for pattern, why, homes in BANNED:
             lines = text.splitlines() if "TODO" in pattern else without_comments(text)
-            if any(map(relative.is_relative_to, homes)) or (path.suffix not in (".h", ".cc") and "TODO" not in pattern):
+            if any(map(relative.is_relative_to, homes)) or (path.suffix not in C_SUFFIXES and "TODO" not in pattern):
                 continue
             for number, line in enumerate(lines, 1):
                 if re.search(pattern, line):

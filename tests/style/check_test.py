@@ -170,6 +170,12 @@ int %s() { return size("a"); }
         self.assertIn("raft/b.cc:6:42: error: 'text' used after it was moved", said)
         self.assertEqual(self.said(files | {"tests/style/exempt.txt": "raft/a.cc\nraft/b.cc\n"}), "")
 
+    def test_clang_tidy_checks_c_and_the_programs_of_the_package_tests(self):
+        only_c = "int f(int new) { return new - %s; }\n"
+        self.assertEqual(self.said({"packaging/a.c": only_c % "1"}), "")
+        self.assertIn("misc-redundant-expression", self.said({"packaging/a.c": only_c % "new"}))
+        self.assertIn("used after it was moved", self.said({"tests/package/user/a.cc": self.MOVED % "a"}))
+
     def test_a_source_that_has_passed_is_checked_again_when_its_header_changes(self):
         files = {"raft/a.cc": '#include "raft/a.h"\nint a() { return b(); }\n', "raft/a.h": "#pragma once\nint b();\n"}
         self.assertEqual(self.said(files), "")

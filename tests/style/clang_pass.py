@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks every C++ file with clang, the second compiler, and with clang-tidy unless exempt.txt lists the file.
+"""Checks every C and C++ file with clang, the second compiler, and with clang-tidy unless exempt.txt lists the file.
 
 Usage, at the top of the tree: clang_pass.py BUILD_FOLDER [PATH...]
 Checks the files that start with a PATH, or all files. Prints clang's findings, and exits with 1 if there are any.
@@ -32,8 +32,9 @@ DEFINED = {
                   '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1"],
     "tests/fuzz": ["-DHOLDFAST_FUZZ_TARGET=peer_frame", '-DHOLDFAST_FUZZ_INPUTS=""'],
     "tests/client/routing_cases_test.cc": ['-DHOLDFAST_ROUTING_CASES=""'],
+    "tests/package/project/ignored_lock.cc": ["-Wno-unused-result"],  # Its test expects this warning.
 }
-LEFT_OUT = re.compile(r"/package/")
+C_FLAGS = ["-x", "c", "-std=gnu17"]
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
 # The headers of tests/storage reuse names of other tests.
@@ -58,12 +59,14 @@ def failure(run):
 class Tree:
     def __init__(self, root, prefixes):
         names = [path.relative_to(root).as_posix() for path in check.sources(root)]
-        self.texts = {name: (root / name).read_text() for name in names if not LEFT_OUT.search(name)}
+        self.texts = {name: (root / name).read_text() for name in names}
         self.root, self.exempt = root, check.exempt(root)
         self.wanted = [name for name in self.texts if name.startswith(tuple(prefixes or [""]))]
 
     def cannot_be_joined(self, name):
-        """True for a program's main(), and for a source that the build compiles alone."""
+        """True for a program's main(), and for a source that its build compiles alone."""
+        if name.endswith(".c") or name.startswith("tests/package/"):
+            return True
         rules = (self.root / name).with_name("CMakeLists.txt")
         alone = re.findall(r"properties\(([^)]*) PROPERTIES [^)]*SKIP_UNITY", rules.read_text()) if rules.exists() else []
         return "\nint main(" in self.texts[name] or os.path.basename(name) in " ".join(alone).split()
@@ -120,6 +123,8 @@ class Clang:
         source = self.work / (batch[0].replace("/", "_") + (".tidy.cc" if tidy else ".cc"))
         source.write_text(join_sources.join({name: self.tree.texts[name] for name in batch}))
         flags = [*self.flags, *definitions(batch[0])]
+        if batch[0].endswith(".c"):
+            flags = [*C_FLAGS, *(flag for flag in flags if not flag.startswith("-std="))]
         header = [] if tidy else ["-include", f"{self.root}/tests/style/clang_precompiled.h"]
         return self.passed.run("tidy" if tidy else "batch", [*flags, *header, str(source)], lambda: self.run(tidy, batch, source, flags))
 
