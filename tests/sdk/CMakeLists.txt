@@ -1,3 +1,10 @@
+# holdfast_background_test(NAME COMMAND...): runs a compiler or an analyzer that starts no server. With a low priority, it
+# uses the CPU time that the scenarios leave idle, and cannot starve their servers.
+function(holdfast_background_test name)
+  add_test(NAME ${name} COMMAND nice ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS sdk COST 100 TIMEOUT 3000)
+endfunction()
+
 foreach(language python go cpp java js)
   add_subdirectory(${language})
 endforeach()
@@ -5,25 +12,47 @@ endforeach()
 # The Python SDK needs h11, which Debian installs for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 
-set(scenarios situations keys watches locks cancellation services workers outages faults names balancer connections scale recipes reasons caches settings teams)
 # These SDKs are built once, by the test that sets up their fixture.
 set(built_sdks go java js)
-set(builds SDK_JAVA_BUILD=set:${CMAKE_BINARY_DIR}/sdk/java SDK_JS_BUILD=set:${CMAKE_BINARY_DIR}/sdk/js)
-foreach(sdk python asyncio cpp ${built_sdks})
-  set(selected ${scenarios})
-  if(NOT sdk STREQUAL cpp)  # The C++ library has no HTTP transport.
-    list(APPEND selected calls)
-  endif()
-  holdfast_process_tests("sdk ${sdk}" ${selected})
-  list(TRANSFORM selected PREPEND "sdk ${sdk}: " OUTPUT_VARIABLE names)
-  set_tests_properties(${names} PROPERTIES LABELS sdk ENVIRONMENT_MODIFICATION "SDK=set:${sdk};${builds}")
+set(builds SDK_GO_BUILD=set:${CMAKE_BINARY_DIR}/sdk/go SDK_JAVA_BUILD=set:${CMAKE_BINARY_DIR}/sdk/java
+           SDK_JS_BUILD=set:${CMAKE_BINARY_DIR}/sdk/js)
+
+# holdfast_scenarios(LABEL SDK FILE... [PART front_end | core]): runs each FILE_test.py through the SDK's adapter.
+function(holdfast_scenarios label sdk)
+  cmake_parse_arguments(ARG "" PART "" ${ARGN})
+  holdfast_process_tests("${label} ${sdk}" ${ARG_UNPARSED_ARGUMENTS})
+  list(TRANSFORM ARG_UNPARSED_ARGUMENTS PREPEND "${label} ${sdk}: " OUTPUT_VARIABLE names)
+  set_tests_properties(${names} PROPERTIES LABELS ${label} ENVIRONMENT_MODIFICATION "SDK=set:${sdk};SDK_PART=set:${ARG_PART};${builds}")
   if(sdk IN_LIST built_sdks)
     set_tests_properties(${names} PROPERTIES FIXTURES_REQUIRED sdk_${sdk})
   endif()
+endfunction()
+
+# The files are grouped by what they test under asyncio: its own front end, the core that `python` also tests, or both.
+# A mixed file divides its scenarios with asyncio_split.py.
+set(front_end situations locks cancellation recipes reasons)
+set(core faults names connections)
+set(mixed keys watches services workers outages scale caches settings teams)
+set(other_routes name_failover balancer)
+
+foreach(sdk python cpp ${built_sdks})
+  holdfast_scenarios(sdk ${sdk} ${core} ${front_end} ${mixed})
+  holdfast_scenarios(sdk_matrix ${sdk} ${other_routes})
 endforeach()
-holdfast_process_tests(sdk command history history_rules mutation orders)
-set_tests_properties("sdk: history" "sdk: orders" PROPERTIES FIXTURES_REQUIRED "sdk_go;sdk_java;sdk_js" ENVIRONMENT_MODIFICATION "${builds}")
+foreach(sdk python asyncio ${built_sdks}) # The C++ library has no HTTP transport.
+  holdfast_scenarios(sdk ${sdk} calls)
+endforeach()
+holdfast_scenarios(sdk asyncio ${front_end})
+holdfast_scenarios(sdk asyncio ${mixed} PART front_end)
+holdfast_scenarios(sdk_matrix asyncio ${core} ${other_routes})
+holdfast_scenarios(sdk_matrix asyncio ${mixed} PART core)
+
+holdfast_process_tests(sdk command history history_rules orders)
+set_tests_properties("sdk: history" "sdk: orders" PROPERTIES FIXTURES_REQUIRED "sdk_go;sdk_java;sdk_js" COST 15
+                                                             ENVIRONMENT_MODIFICATION "${builds}")
+holdfast_process_tests(sdk_matrix command_failover)
+holdfast_process_tests(mutations mutation)
 
 add_test(NAME "sdk java: version" COMMAND grep -F "<version>${PROJECT_VERSION}</version>" ${PROJECT_SOURCE_DIR}/client/java/pom.xml)
 add_test(NAME "sdk js: version" COMMAND grep -F "\"version\": \"${PROJECT_VERSION}\"" ${PROJECT_SOURCE_DIR}/client/js/package.json)
-set_tests_properties("sdk java: version" "sdk js: version" PROPERTIES LABELS sdk)
+set_tests_properties("sdk java: version" "sdk js: version" PROPERTIES LABELS lint)

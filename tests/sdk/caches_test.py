@@ -4,6 +4,7 @@ import shutil
 import stat
 import time
 
+from asyncio_split import front_end_cases
 from scenario import LONG_TTL_MS, Scenario, encoded, throughout, until
 
 OUTAGE_TIMEOUT_MS = 3000
@@ -218,3 +219,9 @@ class Permissions(Cached):
         for handle in handles:
             client.release(handle)
         throughout(0.5, self.has_no_files, "closing writes no file")
+
+
+load_tests = front_end_cases(
+    Files.test_a_client_starts_from_its_files_and_then_catches_up,
+    Files.test_a_restart_after_a_bad_edit_uses_the_last_valid_settings,
+)

@@ -1,6 +1,7 @@
 """Keys, transactions, and the three outcomes of a write."""
 import base64
 
+from asyncio_split import front_end_cases
 from scenario import Scenario, until
 
 
@@ -140,3 +141,10 @@ class Outcomes(Scenario):
         client.rejected("unavailable", "get", key=self.key)
         self.proxy.heal()
         self.assertEqual(until(read_other, "the client reconnects")["entry"]["key"], other)
+
+
+load_tests = front_end_cases(
+    Keys,
+    Outcomes.test_a_write_stays_unknown_when_its_retries_are_refused,
+    Outcomes.test_a_write_that_reaches_no_member_is_rejected,
+)

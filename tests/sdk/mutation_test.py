@@ -3,6 +3,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -13,6 +14,8 @@ class Mutations(unittest.TestCase):
     def check(self, file, correct, broken, test, message):
         """The test must fail at the assertion with `message`. A crash of the mutated SDK proves nothing."""
         copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        if sys.pycache_prefix:  # The bytecode of the copies would accumulate.
+            self.addCleanup(shutil.rmtree, f"{sys.pycache_prefix}{copy}", ignore_errors=True)
         path = shutil.copytree(sdks.PYTHON_SDK / "holdfast", copy / "holdfast") / file
         source = path.read_text()
         self.assertEqual(source.count(correct), 1, f"the patch does not apply: {file} must contain {correct!r} exactly once")
@@ -20,7 +23,7 @@ class Mutations(unittest.TestCase):
         module, case = test.split(": ")
         module_path = sdks.ROOT / "tests/sdk" / module
         environment = os.environ | {"SDK": "python", "SDK_PYTHONPATH": str(copy), "PYTHONPATH": str(sdks.ROOT / "tests/cluster")}
-        report = subprocess.run([*sdks.PYTHON, "-m", "unittest", "--failfast", module_path.name, "-k", case], cwd=module_path.parent,
+        report = subprocess.run([sys.executable, "-m", "unittest", "--failfast", module_path.name, "-k", case], cwd=module_path.parent,
                                 env=environment, capture_output=True, text=True, timeout=300, check=False).stderr
         self.assertRegex(report, r"Ran 1 test .*\s+FAILED \(failures=1\)", report)
         self.assertIn(message, report.partition("\nAssertionError: ")[2], report)

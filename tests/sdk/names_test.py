@@ -2,14 +2,9 @@
 import time
 from collections.abc import Callable
 
-from failover import Failover
 from members import CLUSTER_NAME
 from routes import OneName
 from scenario import Scenario, throughout, until
-
-
-class NameFailover(Failover, Scenario):
-    route_type = OneName
 
 
 class Lookups(Scenario):

@@ -5,6 +5,7 @@ import json
 import threading
 from collections.abc import Iterator
 
+from asyncio_split import front_end_cases
 from driver import Driver
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
 
@@ -152,3 +153,6 @@ class Rejections(Scenario):
                     client.response(request)
                 return [int(request["call"]["timeoutMs"]) for request in requests if "put" in request]
             self.assertGreaterEqual(min(until(sent_timeouts, "the client sends a put")), 1)
+
+
+load_tests = front_end_cases(Outages.test_a_wait_limit_includes_the_lease_grant_and_excludes_the_cleanup)

@@ -5,6 +5,7 @@ import re
 import resource
 import time
 
+from asyncio_split import front_end_cases
 from cluster import eventually, free_ports
 from driver import Driver
 from members import LIMIT
@@ -197,3 +198,6 @@ class LowFeatureLevel(Measured):
         client = self.connect()
         self.assert_granted_in_order(client, [self.hold(client), self.enqueue(client), self.enqueue(client)])
         self.await_no_leases_except(set())
+
+
+load_tests = front_end_cases(Locks)

@@ -13,7 +13,6 @@ from cluster import BIN
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PYTHON_SDK = ROOT / "client/python"
-PYTHON = [sys.executable, "-B"]
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 VARIABLES = {
     "PYTHONPATH": os.environ.get("SDK_PYTHONPATH", str(PYTHON_SDK)),
@@ -22,35 +21,21 @@ VARIABLES = {
 
 
 @functools.cache
-def build_go(module):
-    directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
-    atexit.register(shutil.rmtree, directory)
-    program = f"{directory}/program"
-    subprocess.run(["go", "build", "-race", "-buildvcs=false", "-o", program, "."], cwd=ROOT / module, check=True,
-                   env=os.environ | {"GO111MODULE": "on", "GOFLAGS": "", "GOPROXY": "off", "CGO_ENABLED": "1"})
-    return program
-
-
-@functools.cache
-def build_js():
-    """Returns the application in which the packed SDK is installed. Under ctest, a fixture has built it."""
-    directory = os.environ.get("SDK_JS_BUILD")
+def build(language: str) -> pathlib.Path:
+    """Returns the directory that contains an SDK's programs. Under ctest, a fixture has built them."""
+    variable = f"SDK_{language.upper()}_BUILD"
+    directory = os.environ.get(variable)
     if not directory:
         directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
         atexit.register(shutil.rmtree, directory)
-        subprocess.run([ROOT / "tests/sdk/js/build.sh", directory], check=True)
-    return pathlib.Path(directory, "app")
+        script, argument = ("build.sh", directory) if language == "js" else ("check.sh", "build")
+        subprocess.run([ROOT / "tests/sdk" / language / script, argument], check=True, env=os.environ | {variable: directory})
+    return pathlib.Path(directory)
 
 
-@functools.cache
-def build_java():
-    """Returns the JVM options that load the SDK and its programs. Under ctest, a fixture has built them."""
-    directory = os.environ.get("SDK_JAVA_BUILD")
-    if not directory:
-        directory = tempfile.mkdtemp(prefix="holdfast-sdk.")
-        atexit.register(shutil.rmtree, directory)
-        subprocess.run([ROOT / "tests/sdk/java/check.sh", "build"], check=True, env=os.environ | {"SDK_JAVA_BUILD": directory})
-    return [f"-XX:SharedArchiveFile={directory}/classes.jsa", "-cp", f"{directory}/lib/*"]
+def java(*arguments: str) -> list[str]:
+    directory = build("java")
+    return [*JAVA, f"-XX:SharedArchiveFile={directory}/classes.jsa", "-cp", f"{directory}/lib/*", *arguments]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,21 +47,21 @@ class Sdk:
 
 
 SDKS = {
-    "python": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "sync"], needs_thread_per_task=True),
-    "asyncio": Sdk(lambda: [*PYTHON, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
-    "go": Sdk(lambda: [build_go("tests/sdk/go")]),
+    "python": Sdk(lambda: [sys.executable, ROOT / "tests/sdk/python/adapter.py", "sync"], needs_thread_per_task=True),
+    "asyncio": Sdk(lambda: [sys.executable, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
+    "go": Sdk(lambda: [build("go") / "adapter"]),
     # By default, the JVM caches the addresses of a name for 30 s.
-    "java": Sdk(lambda: [*JAVA, "-Dsun.net.inetaddr.ttl=0", *build_java(), "Adapter"]),
-    "js": Sdk(lambda: ["node", build_js() / "adapter.mjs"]),
+    "java": Sdk(lambda: java("-Dsun.net.inetaddr.ttl=0", "Adapter")),
+    "js": Sdk(lambda: ["node", build("js") / "app/adapter.mjs"]),
     "cpp": Sdk(lambda: [BIN / "sdk_adapter"], uses_http=False, needs_thread_per_task=True),
 }
 
 # The commands that start the copies of examples/orders.
 ORDERS = {
-    "python": lambda: [*PYTHON, ROOT / "examples/orders/orders.py"],
-    "go": lambda: [build_go("examples/orders/go")],
-    "java": lambda: [*JAVA, *build_java(), "Orders"],
-    "js": lambda: ["node", build_js() / "orders.mjs"],
+    "python": lambda: [sys.executable, ROOT / "examples/orders/orders.py"],
+    "go": lambda: [build("go") / "orders"],
+    "java": lambda: java("Orders"),
+    "js": lambda: ["node", build("js") / "app/orders.mjs"],
     "cpp": lambda: [BIN / "orders"],
 }
 

@@ -2,6 +2,7 @@
 import collections
 import time
 
+from asyncio_split import front_end_cases
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
 
 
@@ -196,3 +197,11 @@ class Resolver(Scenario):
         self.await_picks(resolver, "stays", "leaves")
         self.proxy.heal()
         self.await_picks(resolver, "stays")
+
+
+load_tests = front_end_cases(
+    Registration.test_an_instance_reports_its_health_and_deregisters,
+    Registration.test_an_update_keeps_the_other_properties_and_survives_a_lost_lease,
+    Registration.test_an_instance_registers_in_the_background_after_an_outage,
+    Resolver.test_the_nearest_zone_is_preferred_until_it_fails,
+)

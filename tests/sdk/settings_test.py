@@ -8,6 +8,7 @@ import struct
 from fractions import Fraction
 from typing import Any
 
+from asyncio_split import front_end_cases
 from driver import Driver
 from python.fake_member import FakeMember
 from scenario import Scenario, encoded, throughout, until
@@ -343,3 +344,6 @@ class Rules(Scenario):
         if self.sdk.uses_http:  # The errors of the C++ library have no reason.
             self.assertEqual(error["reason"], "rule_violated")
         self.assertIn(self.key, error["message"])
+
+
+load_tests = front_end_cases(Listeners)

@@ -4,6 +4,7 @@ import json
 import os
 import time
 
+from asyncio_split import front_end_cases
 from caches_test import Cached
 from python.fake_member import FakeMember
 from scenario import SHORT_TTL_MS, Scenario, encoded, throughout, until
@@ -239,3 +240,6 @@ class Runs(Scenario):
         short = 0 if self.sdk.uses_http else 999  # In C++, zero selects the default.
         for options in ({"once": "monday", "keep_ms": short}, {"once": "monday", "keep_ms": 31 * 86_400_000}, {"keep_ms": 1000}):
             client.error(self.lock(client, **options), "rejected", "invalid_argument")
+
+
+load_tests = front_end_cases(Runs)

@@ -2,6 +2,7 @@
 import itertools
 import time
 
+from asyncio_split import front_end_cases
 from scenario import Scenario, encoded, throughout, until
 
 
@@ -143,3 +144,6 @@ class Restore(Scenario):
         self.assertEqual(revision, int(self.cluster.entry(self.key)["modRevision"]))
         self.await_copy(client, follower, {self.key: "restored"})
         client.release(self.hold(client))
+
+
+load_tests = front_end_cases(Watches, Follow.test_the_copy_is_complete_from_the_start_and_reports_changes)

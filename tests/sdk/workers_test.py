@@ -1,4 +1,5 @@
 """Workers that share one instance. Each shared registration is a worker, also within one process."""
+from asyncio_split import front_end_cases
 from driver import Driver
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
 
@@ -75,3 +76,6 @@ class Workers(Scenario):
                 for worker in replaced:  # The C++ library reports the replacement as an error.
                     client.response(client.send("release", handle=worker))
                 self.assertEqual(self.listed(field), value)
+
+
+load_tests = front_end_cases(Workers.test_the_instance_has_the_worst_health_and_stays_until_the_last_worker_leaves)

@@ -47,7 +47,7 @@ case $check in
     rm -rf "$build/target/surefire-reports"
     find_java_21
     maven surefire:test "$@"
-    python3 -B tests/run_suite.py junit "$build/target/surefire-reports"
+    python3 tests/run_suite.py junit "$build/target/surefire-reports"
     ;;
   checkstyle)
     JAVA_ARGS=$short_run checkstyle -c client/java/checkstyle.xml client/java/src tests/sdk/java examples/orders

@@ -1,8 +1,7 @@
 set(build ${CMAKE_BINARY_DIR}/sdk/js)
 
-add_test(NAME "sdk js only: build" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
-set_tests_properties("sdk js only: build" PROPERTIES LABELS sdk FIXTURES_SETUP sdk_js)
-holdfast_compiler_tests("sdk js only: build")
+holdfast_background_test("sdk js only: build" ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
+set_tests_properties("sdk js only: build" PROPERTIES FIXTURES_SETUP sdk_js)
 
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mjs)
 foreach(file ${files})
@@ -11,4 +10,5 @@ foreach(file ${files})
   set_tests_properties("sdk js only: ${name}" PROPERTIES LABELS sdk FIXTURES_REQUIRED sdk_js TIMEOUT 600 SKIP_RETURN_CODE 77 COST 10
                        ENVIRONMENT "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
-holdfast_compiler_tests("sdk js only: package")
+# The tests of the npm and Python packages each keep one core busy, so only one of them runs at a time.
+set_tests_properties("sdk js only: package" PROPERTIES RESOURCE_LOCK sdk_package COST 20)

@@ -5,3 +5,4 @@ set(files package fork lifetime interrupts safety interface misuse failures shar
 holdfast_process_tests("sdk python only" ${files})
 list(TRANSFORM files PREPEND "sdk python only: ")
 set_tests_properties(${files} PROPERTIES LABELS sdk)
+set_tests_properties("sdk python only: package" PROPERTIES RESOURCE_LOCK sdk_package COST 20)

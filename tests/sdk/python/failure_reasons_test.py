@@ -79,7 +79,7 @@ class Reasons(unittest.TestCase):
 
     def test_an_uncaught_exception_is_reported_at_exit(self) -> None:
         source = f"import holdfast; client = holdfast.Client(**{self.options}); client.register('web', **{INSTANCE}); 1 / 0"
-        subprocess.run([sys.executable, "-B", "-c", source], env=os.environ | {"PYTHONPATH": str(SDK)},
+        subprocess.run([sys.executable, "-c", source], env=os.environ | {"PYTHONPATH": str(SDK)},
                        capture_output=True, timeout=120, check=False)
         self.assertEqual(self.texts("registry/deregister"), ["ZeroDivisionError"])
 

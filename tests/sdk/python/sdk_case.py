@@ -61,7 +61,7 @@ class SdkCase(unittest.TestCase):
 
     def environment(self):
         return os.environ | {"PYTHONPATH": str(SDK), "HOLDFAST_ENDPOINTS": self.endpoint, "NAME": self.name,
-                             "HOLDFAST_TIMEOUT": f"{PATIENCE}s", "PYTHONDONTWRITEBYTECODE": "1"}
+                             "HOLDFAST_TIMEOUT": f"{PATIENCE}s"}
 
     def run_program(self, source, logs=""):
         """Runs a program that must succeed and log only `logs`, and returns its output. NAME is the test's name."""
