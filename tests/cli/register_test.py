@@ -102,7 +102,8 @@ class Register(SingleNode):
         self.addCleanup(os.kill, service, signal.SIGKILL)
         running.send(signal.SIGKILL)
         eventually(lambda: self.instances("orphan") == [], "the instance is gone")
-        os.kill(service, 0)
+        with open(f"/proc/{service}/status") as status:
+            self.assertRegex(status.read(), r"State:\t[^ZX]")
 
     def test_alone_it_registers_anew_after_a_lost_lease(self):
         running = self.register("anew", "--ttl", "6s")
