@@ -1,5 +1,5 @@
 # Fits the build to the memory and the cores that it may use, which in a container are less than the machine's.
-# Sets HOLDFAST_BUILD_JOBS and HOLDFAST_MIB_PER_JOB. To see the choice, run: cmake -P cmake/BuildResources.cmake
+# Sets HOLDFAST_BUILD_JOBS and HOLDFAST_MEMORY_PROFILE. To see the choice, run: cmake -P cmake/BuildResources.cmake
 cmake_minimum_required(VERSION 3.25)
 
 # holdfast_cgroup_files(RESULT CONTROLLER NAME...): the files with these names in this process's cgroup and its ancestors.
@@ -33,22 +33,69 @@ function(holdfast_cgroup_files result controller)
   set(${result} ${files} PARENT_SCOPE)
 endfunction()
 
-function(holdfast_available_mib result)
-  cmake_host_system_information(RESULT mib QUERY TOTAL_PHYSICAL_MEMORY)
+# holdfast_read_number(RESULT FILE PREFIX): the sum of the numbers that follow the regular expression PREFIX at the start
+# of a line. RESULT is empty if there is no such number.
+function(holdfast_read_number result file prefix)
+  set(sum "")
+  if(EXISTS "${file}")
+    file(STRINGS "${file}" lines REGEX "^${prefix} *[0-9]+( kB)?$")
+    foreach(line IN LISTS lines)
+      string(REGEX MATCH "[0-9]+" number "${line}")
+      string(LENGTH ${number} digits)
+      if(digits LESS 19) # a longer number means no limit, and may not fit 64 bits
+        math(EXPR sum "${sum} + ${number}")
+      endif()
+    endforeach()
+  endif()
+  set(${result} "${sum}" PARENT_SCOPE)
+endfunction()
+
+# holdfast_cgroup_used_mib(RESULT DIRECTORY): the cgroup's usage, without the caches that the kernel can reclaim.
+function(holdfast_cgroup_used_mib result directory)
+  holdfast_read_number(used "${directory}/memory.current" "")
+  set(caches "(active_file|inactive_file|slab_reclaimable)")
+  if(used STREQUAL "") # version 1
+    holdfast_read_number(used "${directory}/memory.usage_in_bytes" "")
+    set(caches "total_(active|inactive)_file")
+  endif()
+  holdfast_read_number(reclaimable "${directory}/memory.stat" "${caches}")
+  set(mib 0)
+  if(used GREATER reclaimable) # false if either number is unknown
+    math(EXPR mib "(${used} - ${reclaimable}) >> 20")
+  endif()
+  set(${result} ${mib} PARENT_SCOPE)
+endfunction()
+
+# holdfast_memory_mib(TOTAL AVAILABLE): the lowest limit of the machine and the cgroups, and the memory that is unused now.
+function(holdfast_memory_mib total_result available_result)
+  cmake_host_system_information(RESULT total QUERY TOTAL_PHYSICAL_MEMORY)
+  set(available ${total})
+  holdfast_read_number(kib "${HOLDFAST_SYSTEM_ROOT}/proc/meminfo" MemAvailable:)
+  if(NOT kib STREQUAL "")
+    math(EXPR available "${kib} >> 10")
+  endif()
   holdfast_cgroup_files(files memory memory.max memory.high memory.limit_in_bytes memory.stat)
   foreach(file IN LISTS files)
     # In version 1, memory.stat includes the limits of the ancestors that a container cannot see.
-    file(STRINGS "${file}" line REGEX "^(hierarchical_memory_limit )?[0-9]+$")
-    string(REGEX MATCH "[0-9]+" bytes "${line}")
-    string(LENGTH "${bytes}" digits)
-    if(digits GREATER 0 AND digits LESS 19) # a longer number means no limit, and may not fit 64 bits
-      math(EXPR limit "${bytes} >> 20")
-      if(limit LESS mib)
-        set(mib ${limit})
-      endif()
+    holdfast_read_number(bytes "${file}" "(hierarchical_memory_limit)?")
+    if(bytes STREQUAL "")
+      continue()
+    endif()
+    cmake_path(GET file PARENT_PATH directory)
+    holdfast_cgroup_used_mib(used "${directory}")
+    math(EXPR limit "${bytes} >> 20")
+    math(EXPR unused "${limit} - ${used}")
+    if(limit LESS total)
+      set(total ${limit})
+    endif()
+    if(unused LESS 0) # the usage may exceed memory.high
+      set(available 0)
+    elseif(unused LESS available)
+      set(available ${unused})
     endif()
   endforeach()
-  set(${result} ${mib} PARENT_SCOPE)
+  set(${total_result} ${total} PARENT_SCOPE)
+  set(${available_result} ${available} PARENT_SCOPE)
 endfunction()
 
 function(holdfast_available_cores result)
@@ -74,38 +121,69 @@ function(holdfast_available_cores result)
   set(${result} ${cores} PARENT_SCOPE)
 endfunction()
 
-block(PROPAGATE HOLDFAST_BUILD_JOBS HOLDFAST_MIB_PER_JOB)
-  set(least_mib_per_job 1900) # what remains of 2 GiB after the kernel's share
+# holdfast_count_jobs(RESULT MIB MIB_PER_JOB CORES CHOSEN): CHOSEN is the user's number of jobs, or empty.
+function(holdfast_count_jobs result mib mib_per_job cores chosen)
+  math(EXPR jobs "${mib} / ${mib_per_job}")
+  if(chosen MATCHES "^[1-9][0-9]*$")
+    set(jobs ${chosen})
+  elseif(jobs GREATER cores)
+    set(jobs ${cores})
+  endif()
+  if(jobs EQUAL 0)
+    set(jobs 1)
+  endif()
+  set(${result} ${jobs} PARENT_SCOPE)
+endfunction()
+
+block(PROPAGATE HOLDFAST_BUILD_JOBS)
+  # The MiB that are reserved for a compiler in each profile. The small profile gets what remains of 2 GiB after the
+  # kernel's share. The others get a tenth less than the amount that selects them, so that a fluctuation costs no job.
+  set(small_mib 1900)
+  set(medium_mib 3330)
+  set(large_mib 4608)
+
   if(HOLDFAST_BUILD_MIB MATCHES "^[1-9][0-9]*$")
+    set(total ${HOLDFAST_BUILD_MIB})
     set(mib ${HOLDFAST_BUILD_MIB})
   elseif(HOLDFAST_BUILD_MIB STREQUAL "" OR NOT DEFINED HOLDFAST_BUILD_MIB)
-    holdfast_available_mib(mib)
+    holdfast_memory_mib(total mib)
   else()
     message(FATAL_ERROR "HOLDFAST_BUILD_MIB is \"${HOLDFAST_BUILD_MIB}\". Give a number of MiB, such as 4096.")
   endif()
   holdfast_available_cores(cores)
-
-  math(EXPR HOLDFAST_BUILD_JOBS "${mib} / ${least_mib_per_job}")
   set(chosen "$ENV{CMAKE_BUILD_PARALLEL_LEVEL}")
   if(DEFINED CMAKE_BUILD_PARALLEL_LEVEL)
     set(chosen "${CMAKE_BUILD_PARALLEL_LEVEL}")
   endif()
-  if(chosen MATCHES "^[1-9][0-9]*$")
-    set(HOLDFAST_BUILD_JOBS ${chosen})
-  elseif(HOLDFAST_BUILD_JOBS GREATER cores)
-    set(HOLDFAST_BUILD_JOBS ${cores})
-  endif()
-  if(HOLDFAST_BUILD_JOBS EQUAL 0)
-    set(HOLDFAST_BUILD_JOBS 1)
-  endif()
-  math(EXPR HOLDFAST_MIB_PER_JOB "${mib} / ${HOLDFAST_BUILD_JOBS}")
 
-  message(STATUS "Build resources: jobs=${HOLDFAST_BUILD_JOBS} mib_per_job=${HOLDFAST_MIB_PER_JOB}")
-  if(mib LESS least_mib_per_job)
+  # The profile selects compiler options, so changing it rebuilds everything. A build directory therefore keeps its
+  # profile until a limit changes, and only the number of jobs follows the available memory.
+  set(limits "${total},${cores},${chosen}")
+  if(NOT limits STREQUAL "${HOLDFAST_PROFILE_LIMITS}")
+    holdfast_count_jobs(jobs ${mib} ${small_mib} ${cores} "${chosen}")
+    math(EXPR mib_per_job "${mib} / ${jobs}")
+    set(profile medium)
+    if(mib_per_job GREATER 5120)
+      set(profile large)
+    elseif(mib_per_job LESS 3700)
+      set(profile small)
+    endif()
+    set(HOLDFAST_MEMORY_PROFILE ${profile} CACHE INTERNAL "")
+    set(HOLDFAST_PROFILE_LIMITS ${limits} CACHE INTERNAL "")
+  endif()
+  set(reserved ${${HOLDFAST_MEMORY_PROFILE}_mib})
+  holdfast_count_jobs(HOLDFAST_BUILD_JOBS ${mib} ${reserved} ${cores} "${chosen}")
+  math(EXPR mib_per_job "${mib} / ${HOLDFAST_BUILD_JOBS}")
+
+  message(STATUS "Build resources: jobs=${HOLDFAST_BUILD_JOBS} mib_per_job=${mib_per_job} profile=${HOLDFAST_MEMORY_PROFILE}")
+  if(mib LESS small_mib)
     message(WARNING "The build needs 2 GiB of memory and has ${mib} MiB, so the compiler may be killed. "
-                    "Raise the limit, or build the packages on another machine.")
-  elseif(HOLDFAST_MIB_PER_JOB LESS least_mib_per_job)
-    message(WARNING "Each of the ${HOLDFAST_BUILD_JOBS} compilers needs 2 GiB of memory and has ${HOLDFAST_MIB_PER_JOB} MiB, "
+                    "Stop other programs, raise the limit, or build the packages on another machine.")
+  elseif(mib_per_job LESS small_mib)
+    message(WARNING "Each of the ${HOLDFAST_BUILD_JOBS} compilers needs 2 GiB of memory and has ${mib_per_job} MiB, "
                     "so a compiler may be killed. Lower CMAKE_BUILD_PARALLEL_LEVEL.")
+  elseif(mib_per_job LESS reserved)
+    message(WARNING "This directory was configured for ${reserved} MiB per compiler, and only ${mib_per_job} MiB are available. "
+                    "If a compiler is killed, stop other programs, or run cmake with --fresh to rebuild with less memory.")
   endif()
 endblock()

@@ -17,9 +17,9 @@ add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # GCC needs about 3 GB for the largest units. With much more, it postpones its garbage collection, which takes a seventh
 # of its time. With less, it collects early, and holdfast_split_unit() makes the units smaller.
 set(HOLDFAST_SAVES_MEMORY OFF)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND HOLDFAST_MIB_PER_JOB GREATER 5120)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND HOLDFAST_MEMORY_PROFILE STREQUAL "large")
   add_compile_options(--param=ggc-min-heapsize=2097152)
-elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND HOLDFAST_MIB_PER_JOB LESS 3700)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND HOLDFAST_MEMORY_PROFILE STREQUAL "small")
   set(HOLDFAST_SAVES_MEMORY ON)
   add_compile_options(--param=ggc-min-expand=30)
 endif()

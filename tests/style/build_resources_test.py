@@ -38,6 +38,39 @@ class BuildResources(unittest.TestCase):
                   "memory/memory.stat": f"cache 0\nhierarchical_memory_limit {1930 * MIB}"}
         self.assertEqual(self.choice("4:memory:/a", hidden), (1, 1930))
 
+    def test_memory_that_a_cgroup_uses_is_unavailable_but_its_page_cache_is_available(self):
+        cache = f"active_file {1000 * MIB}\ninactive_file {950 * MIB}"
+        second = {"a/memory.max": 8000 * MIB, "a/memory.current": 8000 * MIB, "a/memory.stat": f"shmem {500 * MIB}\n{cache}"}
+        self.assertEqual(self.choice("0::/a/b", second), (1, 1950))
+        self.assertEqual(self.choice("0::/a/b", second | {"a/memory.high": 4000 * MIB}), (1, 0))
+        first = {"memory/memory.limit_in_bytes": 8000 * MIB, "memory/memory.usage_in_bytes": 8000 * MIB,
+                 "memory/memory.stat": f"{cache}\ntotal_active_file {1000 * MIB}\ntotal_inactive_file {960 * MIB}"}
+        self.assertEqual(self.choice("4:memory:/", first), (1, 1960))
+
+    def test_the_jobs_follow_the_available_memory_but_the_compiler_options_do_not(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "proc").mkdir()
+        (root / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 3.25)
+            project(options NONE)
+            set(CMAKE_CXX_COMPILER_ID GNU)
+            add_library(CapnProto::kj INTERFACE IMPORTED)
+            include("{SCRIPT.with_name("Compiler.cmake")}")
+            get_directory_property(options COMPILE_OPTIONS)
+            message(STATUS "${{options}}")
+        """)
+
+        def configure(available_mib, *options):
+            (root / "proc/meminfo").write_text(f"MemFree:  1024 kB\nMemAvailable:   {available_mib * 1024} kB\n")
+            return subprocess.check_output(["cmake", "-GNinja", "-S", root, "-B", root / "build", f"-DHOLDFAST_SYSTEM_ROOT={root}",
+                                            *options], env={"PATH": os.environ["PATH"]}, stderr=subprocess.STDOUT, text=True, timeout=60)
+
+        self.assertRegex(configure(6000 * CORES), f"(?s)jobs={CORES} .*ggc-min-heapsize")
+        self.assertRegex(configure(5000 * CORES), f"(?s)jobs={CORES} .*ggc-min-heapsize")
+        self.assertRegex(configure(2500), "(?s)jobs=1 .*--fresh.*ggc-min-heapsize")
+        self.assertRegex(configure(2500, "--fresh"), "(?s)jobs=1 .*ggc-min-expand")
+        self.assertRegex(configure(6000 * CORES), f"(?s)jobs={CORES} .*ggc-min-expand")
+        self.assertNotIn("ggc-min", configure(2500, f"-DHOLDFAST_BUILD_MIB={4000 * CORES}"))
+
     def test_the_cores_and_the_cpu_quota_limit_the_jobs(self):
         plenty = "-DHOLDFAST_BUILD_MIB=9000000"
         self.assertEqual(self.choice("0::/", {"cpu.max": "max 100000"}, plenty)[0], CORES)
