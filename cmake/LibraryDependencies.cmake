@@ -1,12 +1,29 @@
 # What the client library needs.
-find_package(Threads REQUIRED)
-find_package(CapnProto 0.9 CONFIG REQUIRED)
-find_package(tl-expected CONFIG REQUIRED)
-find_package(OpenSSL 3.0 REQUIRED)
+include(${CMAKE_CURRENT_LIST_DIR}/Requirements.cmake)
+holdfast_require("${CMAKE_CXX_COMPILER_ID}" TRUE "${CMAKE_CXX_COMPILER_VERSION}")
+holdfast_find_package(Threads)
+holdfast_find_package(CapnProto CONFIG)
+holdfast_find_package(tl-expected CONFIG)
+find_package(OpenSSL QUIET)
+holdfast_require(OpenSSL "${OpenSSL_FOUND}" "${OPENSSL_VERSION}")
+
+find_path(HOLDFAST_ASIO_INCLUDE asio.hpp)
+block()
+  set(version "")
+  if(EXISTS ${HOLDFAST_ASIO_INCLUDE}/asio/version.hpp)
+    file(STRINGS ${HOLDFAST_ASIO_INCLUDE}/asio/version.hpp line REGEX "^#define ASIO_VERSION ")
+    string(REGEX MATCH "[0-9]+\\.[0-9.]+" version "${line}")
+  endif()
+  holdfast_require(asio "${HOLDFAST_ASIO_INCLUDE}" "${version}")
+endblock()
+
+# In Holdfast's own build, Dependencies.cmake reports these libraries together with the others.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  holdfast_report_requirements()
+endif()
 
 # asio in separate-compilation mode: net/asio.cc alone holds its implementation. Untold, it finds out in each file anew
 # whether there is an aligned_alloc, by what that file has included before: some would allocate by it what others delete.
-find_path(HOLDFAST_ASIO_INCLUDE asio.hpp REQUIRED)
 add_library(holdfast_asio INTERFACE)
 target_include_directories(holdfast_asio SYSTEM INTERFACE ${HOLDFAST_ASIO_INCLUDE})
 target_compile_definitions(holdfast_asio INTERFACE ASIO_STANDALONE ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED

@@ -13,6 +13,7 @@ STAND_INS = {
     "id": "echo 0",
     "cmake": "",
     "systemctl": "",
+    "apt-cache": r"printf '%s:\n  Candidate: 99\n' ${@:2}",
     "dpkg-query": '[ -e "$DPKG_ROOT/installed/${!#}" ] && echo installed',
     "apt-get": """[[ $* == *" install "* ]] || exit 0
         "$DPKG_ROOT/usr/sbin/policy-rc.d"; echo "policy $?" >>"$DPKG_ROOT/calls"
@@ -31,6 +32,7 @@ class Scripts(unittest.TestCase):
         for folder in ("bin", "installed", "tests", "usr/sbin"):
             (self.root / folder).mkdir(parents=True)
         shutil.copytree(TREE / "scripts", self.root / "scripts")
+        shutil.copytree(TREE / "cmake", self.root / "cmake")
         for name in ("labels.txt", "report.py", "expected_skips.txt"):
             shutil.copy(TREE / "tests" / name, self.root / "tests")
         for name in REAL_PROGRAMS:
@@ -120,4 +122,4 @@ class Scripts(unittest.TestCase):
     def test_without_apt_the_libraries_are_listed_and_cmake_runs(self):
         (self.root / "bin/apt-get").unlink()
         self.assertIn("libcapnp-dev", self.script("test -L raft"))
-        self.assertEqual(self.calls("cmake")[0], "--preset release")
+        self.assertIn("--preset release", self.calls("cmake"))
