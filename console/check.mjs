@@ -39,7 +39,12 @@ async function fetchOpenApi() {
   }
 }
 
-/** Prints the tool's output, except for the lines that `hide` selects. Returns whether the tool passed. */
+/**
+ * Prints the tool's output, except for the lines that `hide` selects. Returns whether the tool passed.
+ * @param {string} tool
+ * @param {string[]} args
+ * @param {(line: string) => boolean} hide
+ */
 function run(tool, args, hide = () => false) {
   const program = join(work, "node_modules/.bin", tool);
   const { status, stdout, stderr, error } = spawnSync(program, args, { cwd: work, encoding: "utf8" });
@@ -54,6 +59,7 @@ try {
   for (const folder of folders) cpSync(join(root, folder), join(work, folder), { recursive: true });
   symlinkSync(join(modulesDir, "node_modules"), join(work, "node_modules"));
   writeFileSync(join(work, "openapi.json"), await fetchOpenApi());
+  /** @param {string} line */
   const inOtherFolder = (line) => line.startsWith("console/") && !paths.some((path) => line.startsWith(path));
   const results = [
     run("openapi-typescript", ["openapi.json", "--output", "console/openapi.d.ts"]),

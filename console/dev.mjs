@@ -21,20 +21,26 @@ const files = new Map([
   ["/ui/icon.svg", ["icon.svg", "image/svg+xml"]],
 ]);
 
+/**
+ * @param {import("node:http").IncomingMessage} request
+ * @param {import("node:http").ServerResponse} response
+ */
 async function serve(request, response) {
-  const path = request.url.split("?")[0];
+  const path = (request.url ?? "").split("?")[0];
+  /** @type {(type: string, body: string | Buffer) => unknown} */
   const send = (type, body) =>
     response.writeHead(200, { "Content-Type": type, "Content-Security-Policy": policy }).end(body);
   if (path === "/ui") return response.writeHead(302, { Location: "ui/" }).end();
   if (path === "/ui/config.json") return send("application/json", JSON.stringify({ mode }));
-  if (files.has(path)) {
-    const [name, type] = files.get(path);
+  const file = files.get(path);
+  if (file) {
+    const [name, type] = file;
     return send(type, await readFile(join(outDir, name)));
   }
   const { method, headers } = request;
   const upstream = forward(memberUrl, { path: request.url, method, headers, agent: false }, (reply) => {
     delete reply.headers["www-authenticate"];
-    response.writeHead(reply.statusCode, reply.headers);
+    response.writeHead(reply.statusCode ?? 502, reply.headers);
     pipeline(reply, response, () => {});
   });
   upstream.on("error", () => response.destroy());
@@ -45,4 +51,7 @@ async function serve(request, response) {
 const server = createServer((request, response) => {
   serve(request, response).catch((error) => response.writeHead(500).end(String(error)));
 });
-server.listen(Number(port), "127.0.0.1", () => console.log(`http://127.0.0.1:${server.address().port}/ui/`));
+server.listen(Number(port), "127.0.0.1", () => {
+  const address = /** @type {import("node:net").AddressInfo} */ (server.address());
+  console.log(`http://127.0.0.1:${address.port}/ui/`);
+});

@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "holdfast";
 
+/** @param {import("holdfast").Snapshot} snapshot */
 function pauseMs(snapshot) {
   const pause = snapshot.getDurationMs("orders/pause", 100);
   if (pause === 0) throw new Error("orders/pause must be positive");
@@ -25,6 +26,7 @@ const settings = await client.follow("orders/", { validate: pauseMs });
 const registration = await client.register("orders", { id, address: "127.0.0.1", port: Number(port) });
 console.log(`${id} is ready`);
 
+/** @param {import("holdfast").Leadership} leadership */
 async function ship(leadership) {
   const { token, signal } = leadership;
   while (!signal.aborted) {
