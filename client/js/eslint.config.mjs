@@ -21,12 +21,18 @@ export default typescript.config(
     },
   },
   {
+    files: ["**/*.ts"],
+    ignores: ["src/**"],
+    extends: [typescript.configs.recommended],
+  },
+  { files: ["**/*.js"], languageOptions: { sourceType: "commonjs" } },
+  {
     // The tests and the example use these globals of Node.js.
-    files: ["**/*.mjs"],
+    files: ["**/*.{js,mjs,cjs}"],
     languageOptions: {
       globals: Object.fromEntries(
         [
-          "AbortController", "AbortSignal", "Buffer", "console", "fetch", "performance", "process",
+          "AbortController", "AbortSignal", "btoa", "Buffer", "console", "fetch", "performance", "process",
           "ReadableStream", "Request", "URL",
         ].map((name) => [name, "readonly"]),
       ),

@@ -3,16 +3,32 @@ function(holdfast_style_test name)
   add_test(NAME "style: ${name}" COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties("style: ${name}" PROPERTIES LABELS style TIMEOUT 300)
 endfunction()
+
+# A check that needs no build and takes seconds. CI runs these checks first.
+function(holdfast_lint_test name)
+  holdfast_style_test("${name}" ${ARGN})
+  set_tests_properties("style: ${name}" PROPERTIES LABELS "lint;style")
+endfunction()
 set(python ${Python3_EXECUTABLE} -B)
 
 foreach(rule include_edges sizes banned_words folder_readmes headers shared_names one_way_in log_events formatting python_types
         python_lint shell_lint)
-  holdfast_style_test(${rule} ${python} tests/style/check.py ${rule})
+  holdfast_lint_test(${rule} ${python} tests/style/check.py ${rule})
 endforeach()
-holdfast_style_test(manual_links ${python} tests/style/links.py)
+holdfast_lint_test(manual_links ${python} tests/style/links.py)
+holdfast_lint_test(unchecked_files ${python} tests/style/unchecked.py)
+
+# These checks first download or compile their dependencies.
+set(npm_tools ${CMAKE_BINARY_DIR}/sdk/js/tools)
+holdfast_style_test(javascript nice ${python} tests/style/javascript.py ${npm_tools})
+holdfast_style_test(go_benchmarks_vet nice ${python} tests/style/check.py go_benchmarks_vet)
+set_tests_properties("style: javascript" "style: go_benchmarks_vet" PROPERTIES COST 100 TIMEOUT 3000)
+set_tests_properties("style: go_benchmarks_vet" PROPERTIES RESOURCE_LOCK go_cache)
+holdfast_process_tests(style chart)
 
 # The rules themselves can fail.
-holdfast_process_tests(style build_resources check links report scripts)
+holdfast_process_tests(style build_resources check links report requirements scripts unchecked zombies)
+set_property(TEST "style: unchecked" APPEND PROPERTY ENVIRONMENT HOLDFAST_NPM_DIR=${npm_tools})
 
 # The result does not depend on the preset.
 if(CMAKE_BUILD_TYPE STREQUAL Release)

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """House rules that a machine can check. Usage: check.py RULE, at the top of the tree. Prints each breach; exit 1 if any."""
+import os
 import pathlib
 import re
 import shutil
 import subprocess
 import sys
+import tempfile
 
 MODULES = ("base schema raft lease lock registry config auth state node storage tls net peer rpc client "
            "console server cli examples tests bench packaging").split()
@@ -103,6 +105,21 @@ MAX_FUNCTION = 70
 
 def sources(root):
     return sorted(p for m in MODULES for p in (root / m).rglob("*") if p.suffix in C_SUFFIXES and p.is_file())
+
+
+def project_files(root):
+    """The names of the files that .gitignore does not exclude. An empty repository makes this work in an exported tree too."""
+    with tempfile.TemporaryDirectory() as empty:
+        git = ["git"]
+        if not (root / ".git").exists():
+            subprocess.run(["git", "init", "--quiet", "--bare", empty], check=True)
+            git += [f"--git-dir={empty}", "--work-tree=."]
+        listed = subprocess.check_output([*git, "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=root, text=True)
+    return sorted(name for name in listed.split("\0") if (root / name).is_file())
+
+
+def precompiled_headers(root):
+    return sorted(path.relative_to(root).as_posix() for path in root.glob("cmake/precompiled/*.h"))
 
 
 def console_sources(root):
@@ -232,6 +249,9 @@ def folder_readmes(root):
 
 
 def headers(root):
+    for name in precompiled_headers(root):
+        if not all(re.match(r"#include |#pragma once|$", line) for line in without_comments((root / name).read_text())):
+            yield f"{name}: a precompiled header may only include other headers, because clang-tidy does not check it"
     for path in sources(root):
         relative = path.relative_to(root)
         text = path.read_text()
@@ -301,7 +321,7 @@ def formatting(root):
     if tool is None:
         yield "clang-format is missing: scripts/deps --tests installs it"
         return
-    files = [str(p) for p in sources(root)]
+    files = [str(root / p) for p in sources(root) + precompiled_headers(root)]
     run = subprocess.run([tool, "--dry-run", *files], capture_output=True, text=True)
     for name in sorted({line.split(":")[0] for line in run.stderr.splitlines() if ": warning:" in line}):
         yield f"{pathlib.Path(name).relative_to(root)}: clang-format would change it"
@@ -317,16 +337,16 @@ def programs(root, suffix, interpreter, exempt_list):
         with path.open("rb") as file:
             return re.match(rb"#!.*\b" + interpreter + rb"\b", file.readline(100))
 
-    names = (path.relative_to(root).as_posix() for folder in [*MODULES, "scripts", ".ci"] for path in sorted((root / folder).rglob("*"))
-             if matches(path))
+    names = (path.relative_to(root).as_posix() for folder in [*MODULES, "cmake", "scripts", ".ci"]
+             for path in sorted((root / folder).rglob("*")) if matches(path))
     return sorted(set(names) - exempt(root, exempt_list))
 
 
-def findings(root, command, names):
+def findings(root, command, names, **variables):
     if shutil.which(command[0]) is None:
         yield f"{command[0]} is missing: scripts/deps --tests installs it"
     elif names:
-        run = subprocess.run([*command, *names], cwd=root, capture_output=True, text=True)
+        run = subprocess.run([*command, *names], cwd=root, env=os.environ | variables, capture_output=True, text=True)
         yield from (run.stdout + run.stderr).splitlines()
         if run.returncode != 0 and not run.stdout + run.stderr:
             yield f"{command[0]} failed with status {run.returncode}"
@@ -338,16 +358,38 @@ def python_types(root):
     return findings(root, ["mypy", "--strict", "--no-error-summary", "--cache-dir=/dev/null", "--scripts-are-modules"], names)
 
 
+def linted_python(root):
+    return programs(root, ".py", b"python3?", "exempt_from_lint.txt")
+
+
+def linted_shell(root):
+    return programs(root, ".sh", b"(ba)?sh", "exempt_from_lint.txt")
+
+
 def python_lint(root):
-    return findings(root, ["flake8", "--isolated", "--max-line-length=140"], programs(root, ".py", b"python3?", "exempt_from_lint.txt"))
+    return findings(root, ["flake8", "--isolated", "--max-line-length=140"], linted_python(root))
 
 
 def shell_lint(root):
-    return findings(root, ["shellcheck", "--norc", "--format=gcc"], programs(root, ".sh", b"(ba)?sh", "exempt_from_lint.txt"))
+    return findings(root, ["shellcheck", "--norc", "--format=gcc"], linted_shell(root))
+
+
+def go_benchmarks(root):
+    return sorted(path.relative_to(root).as_posix() for path in (root / "bench").rglob("*.go"))
+
+
+def go_benchmarks_vet(root):
+    """Each file is a program. Debian's etcd client is not a module, so the SDK joins that client on a GOPATH."""
+    with tempfile.TemporaryDirectory() as workspace:
+        pathlib.Path(workspace, "src").mkdir()
+        pathlib.Path(workspace, "src/holdfast").symlink_to(root / "client/go")
+        for name in go_benchmarks(root):
+            yield from findings(root, ["go", "vet"], [name], GO111MODULE="off", GOPATH=f"{workspace}:/usr/share/gocode",
+                                CGO_ENABLED="0", GOFLAGS="")
 
 
 RULES = {f.__name__: f for f in (include_edges, sizes, banned_words, folder_readmes, headers, shared_names, one_way_in, log_events,
-                                 formatting, python_types, python_lint, shell_lint)}
+                                 formatting, python_types, python_lint, shell_lint, go_benchmarks_vet)}
 
 
 def main():

@@ -81,6 +81,10 @@ class Rules(unittest.TestCase):
         self.assertTrue(self.breaches(check.headers, {"raft/a.h": "int x;\n"}))
         self.assertTrue(self.breaches(check.headers, {"raft/a.h": "#pragma once\n", "raft/a.cc": '#include "base/ids.h"\n'}))
 
+    def test_a_precompiled_header_contains_no_code(self):
+        self.assertFalse(self.breaches(check.headers, {"cmake/precompiled/a.h": "#pragma once\n\n// Why.\n#include <map>\n"}))
+        self.assertTrue(self.breaches(check.headers, {"cmake/precompiled/a.h": "#pragma once\nint x;\n"}))
+
     def test_a_readme_may_list_the_types_of_java_and_typescript_files(self):
         readme = {"client/README.md": "| `Lost` | An error |\n"}
         for name, text in [("client/errors.ts", "export class Lost extends Error {}\n"), ("client/Lock.java", "  record Lost() {}\n")]:

@@ -1,4 +1,4 @@
-// ESLint, and the packed file as a project outside the checkout uses it.
+// The packed file as a project outside the checkout uses it.
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -50,15 +50,6 @@ describeWithMember("package", (member) => {
     const env = { HOLDFAST_ENDPOINTS: member.endpoint, HOLDFAST_TIMEOUT: "60s" };
     return (await run(process.execPath, [file], { cwd, env })).stdout;
   };
-
-  it("ESLint accepts the SDK, the tests and the example", async (test) => {
-    const cwd = temporaryDirectory(test);
-    cpSync(PACKAGE, cwd, { recursive: true });
-    for (const file of readdirSync(APP).filter((name) => name.endsWith(".mjs"))) {
-      cpSync(join(APP, file), join(cwd, file));
-    }
-    await run(join(TOOLS, ".bin/eslint"), ["--max-warnings", "0", "."], { cwd });
-  });
 
   it("has no dependencies, and require() and import load the same classes", async (test) => {
     const project = await createProject(test);
