@@ -31,6 +31,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no leader and cannot accept writes"
+          description: "See docs/operating/runbook.md#the-cluster-has-no-leader"
 
       # The rule uses the leader's view, and skips clusters of one or two members, which never tolerate a failure.
       # A rolling restart of three members also leaves no tolerance, so "for" must be longer than such a restart.
@@ -56,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the state of {{ $labels.instance }} was last known to be current {{ $value | humanizeDuration }} ago"
-          description: "Serializable reads from this member may return old data. docs/operating/runbook.md explains what to check when a member lags behind."
+          description: "Serializable reads from this member may return old data. docs/operating/runbook.md#a-member-lags-behind explains what to check."
 
       - alert: HoldfastCondition
         expr: holdfast_condition{job="holdfast"} == 1
@@ -64,7 +65,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is unhealthy: {{ $labels.name }}"
-          description: "Run holdfast status for the reason. docs/operating/monitoring.md explains each condition."
+          description: "Run holdfast status for the reason. docs/operating/monitoring.md#conditions explains each condition."
 
       - alert: HoldfastLimitNear
         expr: holdfast_limit_warning{job="holdfast"} == 1
@@ -72,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is close to a limit: {{ $labels.name }}"
-          description: "Run holdfast status for the reason, and holdfast top to find the client. docs/operating/sharing.md explains what to do."
+          description: "Run holdfast status for the reason, and holdfast top to find the client. docs/operating/monitoring.md#warnings-about-limits explains what to do."
 
       # Each member that has just started explains one leader change, so a rolling restart does not count.
       - alert: HoldfastLeaderChangesOften
@@ -84,6 +85,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} saw {{ $value | humanize }} leader changes in 15 minutes; check for a slow disk, a slow network or CPU starvation"
+          description: "See docs/operating/runbook.md#the-leader-changed"
 
       - alert: HoldfastSlowDisk
         expr: |
@@ -92,6 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the 99th percentile of log fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "See docs/operating/runbook.md#disks-are-slow"
 
       - alert: HoldfastSlowCalls
         expr: |
@@ -101,7 +104,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "more than 1% of the requests to {{ $labels.instance }} are slow"
-          description: "The member's log lines with event=slow break down the latency."
+          description: "The member's log lines with event=slow break down the latency. See docs/operating/runbook.md#the-cluster-is-slow"
 
       - alert: HoldfastInstancesExpired
         expr: increase(holdfast_instances_expired_total{job="holdfast"}[10m]) > 0
@@ -135,7 +138,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the {{ $labels.kind }} of {{ $labels.instance }} is damaged"
-          description: "The member may be unable to restart. docs/operating/runbook.md explains how to recover."
+          description: "The member may be unable to restart. docs/operating/runbook.md#a-file-is-damaged explains how to recover."
 
       - alert: HoldfastClockSkew
         expr: abs(holdfast_clock_skew_seconds{job="holdfast"}) > 2
@@ -143,6 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          description: "See docs/operating/runbook.md#a-clock-is-wrong"
 
       # cert-manager renews a 90-day certificate 30 days before it expires. Lower both limits for shorter lifetimes.
       - alert: HoldfastCertificateExpiresSoon
@@ -151,7 +155,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a {{ $labels.kind }} certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left"
-          description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md explains how to renew it."
+          description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md#renewing-certificates explains how to renew it."
 
       - alert: HoldfastCertificateExpiryImminent
         expr: min without (port) (holdfast_certificate_expiry_timestamp_seconds{job="holdfast"}) - time() < 2 * 86400
@@ -159,7 +163,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "a {{ $labels.kind }} certificate of {{ $labels.instance }} expires within 2 days or has expired; new connections fail after the expiry"
-          description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md explains how to renew it."
+          description: "The member's log line with event=certificate_ends names the certificate. docs/operating/tls.md#renewing-certificates explains how to renew it."
 
       # A member saves its first backup as soon as the cluster has a leader.
       - alert: HoldfastBackupMissing
@@ -168,7 +172,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no scheduled backup"
-          description: "The member's log line with event=backup_failed has the reason. docs/operating/backups.md explains scheduled backups."
+          description: "The member's log line with event=backup_failed has the reason. docs/operating/backups.md#scheduled-backups explains scheduled backups."
 
       # A member retries a failed backup, so a backup may be late by one interval, up to an hour.
       - alert: HoldfastBackupTooOld
@@ -180,7 +184,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the newest scheduled backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
-          description: "The member's log line with event=backup_failed has the reason. docs/operating/backups.md explains scheduled backups."
+          description: "The member's log line with event=backup_failed has the reason. docs/operating/backups.md#scheduled-backups explains scheduled backups."
 
       - alert: HoldfastDiskFillsUp
         expr: |
@@ -189,6 +193,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the disk of {{ $labels.instance }} is nearly full; writes will be rejected when it runs out of space"
+          description: "See docs/operating/runbook.md#recover-from-a-full-disk"
 
       - alert: HoldfastLowMemory
         expr: |
@@ -198,7 +203,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the state on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory quota; new data is rejected at 100%"
-          description: "Run holdfast usage to find what uses the memory. docs/operating/runbook.md explains how to recover from low memory."
+          description: "Run holdfast usage to find what uses the memory. docs/operating/runbook.md#recover-from-low-memory explains how to recover."
 
       - alert: HoldfastFewDescriptors
         expr: process_open_fds{job="holdfast"} > 0.9 * process_max_fds{job="holdfast"}

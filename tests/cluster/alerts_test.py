@@ -236,9 +236,12 @@ class Alerts(unittest.TestCase):
         for name, text in rules.items():
             self.assertLessEqual(set(re.findall(r"\$labels\.(\w+)", text)), set(fired[name]), name)
 
-    def test_the_manual_lists_every_rule(self):
-        listed = re.findall(r"(?m)^\| `(Holdfast\w+)` \| (\w+) \|", (RULES.parent / "operating/monitoring.md").read_text())
-        self.assertEqual(listed, re.findall(r"- alert: (\w+).*?severity: (\w+)", RULES.read_text(), re.S))
+    def test_every_link_leads_to_a_section_of_the_manual(self):
+        links = re.findall(r"docs/(\S+\.md)#([\w-]+)", RULES.read_text())
+        self.assertGreater(len(links), 10)
+        for page, anchor in links:
+            headings = re.findall(r"(?m)^#+ (.*)", (RULES.parent / page).read_text())
+            self.assertIn(anchor, [heading.lower().replace(" ", "-") for heading in headings], page)
 
 
 if __name__ == "__main__":

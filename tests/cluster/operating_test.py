@@ -1,4 +1,4 @@
-"""Runs the commands of docs/operating/runbook.md, with directories as its machines, and checks the response to operators' mistakes."""
+"""Runs the procedures of docs/operating/, with directories as machines, and checks the response to operators' mistakes."""
 import os
 import pathlib
 import re
@@ -14,6 +14,7 @@ from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating/runbook.md"
 DEPLOYING = PAGE.with_name("deploying.md")
+BACKUPS = PAGE.with_name("backups.md")
 
 
 class Machines:
@@ -115,7 +116,7 @@ class Operating(unittest.TestCase):
     def test_every_command_of_the_run_book_does_what_it_says(self):
         machines = Machines()
         self.addCleanup(machines.close)
-        (_, first), *rest = steps(DEPLOYING.read_text() + PAGE.read_text())
+        (_, first), *rest = steps(DEPLOYING.read_text() + PAGE.read_text() + BACKUPS.read_text())
         for name in ("n1", "n2", "n3", "n4"):
             machines.write_file(name, named(first, name))
         for what, content in rest:

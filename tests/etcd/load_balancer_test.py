@@ -33,7 +33,8 @@ class LoadBalancer(unittest.TestCase):
             (directory / f"{name}.pem").write_bytes((of / "cert.pem").read_bytes() + (of / "key.pem").read_bytes())
         shutil.copy(cls.certs / "ca.pem", directory)
         cls.admin = directory / "admin"
-        text = re.search(r"```haproxy\n(.*?)```", PAGE.read_text(), re.DOTALL)[1].replace(":2379 ssl", f"{cls.front} ssl")
+        text, = (block for block in re.findall(r"```haproxy\n(.*?)```", PAGE.read_text(), re.DOTALL) if "mode http" in block)
+        text = text.replace(":2379 ssl", f"{cls.front} ssl")
         for name in cls.cluster.names:
             text = text.replace(f"{name}.example:2379", cls.cluster.endpoint(name))
         (directory / "haproxy.cfg").write_text(f"global\n    maxconn 100\n    stats socket {cls.admin}\n{text}")

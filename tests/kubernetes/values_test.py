@@ -2,7 +2,6 @@
 import json
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import tempfile
@@ -11,7 +10,6 @@ import unittest
 import yaml
 
 import argo
-import manual
 from cluster import BIN
 from programs import CHART, OLD_CHART, program
 
@@ -85,16 +83,18 @@ class Values(unittest.TestCase):
         version = subprocess.run([BIN / "holdfast", "version"], capture_output=True, text=True, check=True).stdout.split()[1]
         self.assertEqual((chart["version"], Rendered().server["image"]), (version, f"holdfast:{version}"))
 
-    def test_the_manual_lists_every_value(self):
-        def names(values, prefix=""):
-            for name, value in values.items():
-                if f"{prefix}{name}" in documented or not (isinstance(value, dict) and value):
-                    yield f"{prefix}{name}"
+    def test_every_value_has_a_comment(self):
+        text = (CHART / "values.yaml").read_text()
+
+        def undocumented(mapping, prefix=""):
+            for key, value in mapping.value:
+                if text.splitlines()[key.start_mark.line - 1].lstrip().startswith("#"):
+                    continue
+                if isinstance(value, yaml.MappingNode) and value.value:
+                    yield from undocumented(value, f"{prefix}{key.value}.")
                 else:
-                    yield from names(value, f"{prefix}{name}.")
-        table = manual.section("Values")
-        documented = set(re.findall(r"`([\w.]+)`", " ".join(re.findall(r"^\| (.*?) \|", table, re.M))))
-        self.assertEqual(set(names(yaml.safe_load((CHART / "values.yaml").read_text()))), documented)
+                    yield f"{prefix}{key.value}"
+        self.assertEqual(list(undocumented(yaml.compose(text))), [])
 
     def test_invalid_values_are_rejected(self):
         self.assertIn("must start with a letter", template({}, "1a").stderr)
