@@ -1,4 +1,4 @@
-"""docs/reference lists the commands, options and metrics that the programs have. tests/style checks the log events."""
+"""The generated parts of the manual match the programs. tests/style checks the log events."""
 import pathlib
 import re
 import sys
@@ -9,21 +9,35 @@ from cluster import BIN, Cluster
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "packaging"))
 import reference  # noqa: E402
+import source_facts  # noqa: E402
 
 
 class Reference(unittest.TestCase):
-    def test_the_commands_and_options_are_current(self) -> None:
-        for name, path in reference.PAGES.items():
-            with self.subTest(name):
+    def test_the_generated_parts_are_current(self) -> None:
+        for path, update in reference.pages(BIN).items():
+            with self.subTest(path.name):
                 text = path.read_text(encoding="utf-8")
-                self.assertEqual(text.splitlines(), reference.updated(BIN / name, text).splitlines(),
-                                 f"run packaging/reference.py {BIN}")
+                self.assertEqual(text.splitlines(), update(text).splitlines(), f"run packaging/reference.py {BIN}")
 
     def test_an_edited_row_is_replaced_and_a_missing_section_is_rejected(self) -> None:
-        text = reference.PAGES["holdfastd"].read_text(encoding="utf-8")
-        self.assertIn("| `--vacuum` |", reference.updated(BIN / "holdfastd", text.replace("`--vacuum`", "`--shrink`")))
+        text = (reference.REFERENCE / "options.md").read_text(encoding="utf-8")
+        self.assertIn("| `--vacuum` |", reference.with_help(BIN / "holdfastd", text.replace("`--vacuum`", "`--shrink`")))
         with self.assertRaisesRegex(ValueError, "--help has .*DNS"):
-            reference.updated(BIN / "holdfastd", text.replace("<!-- packaging/reference.py: DNS -->", ""))
+            reference.with_help(BIN / "holdfastd", text.replace("<!-- packaging/reference.py: DNS -->", ""))
+
+    def test_a_stale_limit_is_replaced_and_an_unknown_limit_is_rejected(self) -> None:
+        self.assertEqual(reference.with_limits("1 to 7 KiB<!--kMaxRequestBytes-->, 2,000<!--kMaxUsers--> users"),
+                         "1 to 1.5 MiB<!--kMaxRequestBytes-->, 10,000<!--kMaxUsers--> users")
+        self.assertRaisesRegex(ValueError, "kMissing", reference.with_limits, "1<!--kMissing-->")
+
+    def test_a_metric_without_a_table_is_rejected(self) -> None:
+        self.assertRaisesRegex(ValueError, "holdfast_keys", reference.with_metrics, "<!-- packaging/reference.py: etcd_* -->\n<!-- end -->")
+
+    def test_each_kind_of_etcd_flag_is_found(self) -> None:
+        flags = source_facts.etcd_flags()
+        self.assertEqual(flags.renamed["warning-unary-request-duration"], "slow")
+        self.assertLessEqual({"enable-v2", "snapshot-count", "discovery-password", "pre-vote"}, set(flags.ignored))
+        self.assertEqual(flags.unsupported["proxy"], ["off", "false"])
 
     def test_the_guarantees_name_invariants_of_the_simulator(self) -> None:
         """tests/style/links.py checks the names of the test files."""
