@@ -38,19 +38,31 @@ def compact_regularly(cluster: Cluster, stop: threading.Event, errors: list[OSEr
         errors.append(error)
 
 
-def written_bytes(cluster: Cluster) -> int:
-    """What all servers have written to their files."""
+def sent_bytes(endpoint: str) -> int:
+    """The size of the messages that an etcd member has sent, without their framing."""
+    names = (b"etcd_network_peer_sent_bytes_total", b"etcd_network_client_grpc_sent_bytes_total")
+    with urllib.request.urlopen(f"http://{endpoint}/metrics", timeout=60) as response:
+        return sum(int(float(line.split()[-1])) for line in response if line.startswith(names))
+
+
+def write_call_bytes(cluster: Cluster) -> int:
+    """Reads wchar, because write_bytes charges a whole folio of the page cache for one changed page."""
     return sum(int(line.split()[1]) for server in cluster.servers
-               for line in pathlib.Path(f"/proc/{server.pid}/io").read_text().splitlines() if line.startswith("write_bytes:"))
+               for line in pathlib.Path(f"/proc/{server.pid}/io").read_text().splitlines() if line.startswith("wchar:"))
+
+
+def written_bytes(cluster: Cluster) -> int:
+    """What all servers have written to their files. etcd also calls write() on sockets, whereas Holdfast calls send()."""
+    return write_call_bytes(cluster) - (sum(map(sent_bytes, cluster.clients)) if isinstance(cluster, Etcd) else 0)
 
 
 def finish_deferred_work(cluster: Cluster) -> None:
     """Waits until the servers have written almost nothing for longer than a checkpoint interval."""
     quiet_seconds = 0
     for _ in range(120):
-        before = written_bytes(cluster)
+        before = write_call_bytes(cluster)
         time.sleep(1)
-        quiet_seconds = quiet_seconds + 1 if written_bytes(cluster) - before < 1 << 20 else 0
+        quiet_seconds = quiet_seconds + 1 if write_call_bytes(cluster) - before < 1 << 20 else 0
         if quiet_seconds > COMPACTION_SECONDS:
             return
     raise Failed(f"{cluster.name} keeps writing without a load")
