@@ -100,7 +100,7 @@ class Targets(unittest.TestCase):
 
 
 class WithPrometheus(unittest.TestCase):
-    """Runs Prometheus and HAProxy with the configurations in guides/dns-and-prometheus.md."""
+    """Runs Prometheus and HAProxy with the configurations in guides/dns-and-prometheus.md and operating/deploying.md."""
 
     def setUp(self):
         self.cluster = self.enterContext(Cluster())
@@ -119,7 +119,10 @@ class WithPrometheus(unittest.TestCase):
     def start_load_balancer(self):
         """Returns: its address."""
         address = f"127.0.0.1:{free_ports(1)[0]}"
-        text = example("haproxy").replace("127.0.0.1:2479", address)
+        page = (PAGE.parents[1] / "operating/deploying.md").read_text()
+        text, = (block for block in re.findall(r"```haproxy\n(.*?)```", page, re.S) if "mode http" in block)
+        text = re.sub(r"bind :2379 .*", f"bind {address}", text)
+        text = re.sub(r"default-server ssl .*", "default-server proto h2", text)  # as the page describes for members without TLS
         for name in self.cluster.names:
             text = text.replace(f"{name}.example:2379", self.cluster.endpoint(name))
         file = self.cluster.dir / "haproxy.cfg"

@@ -74,11 +74,11 @@ class Package(SdkCase):
         self.assertIn("1 passed", self.command(sys.executable, "-B", "-m", "pytest", "example_test.py", PYTHONPATH=str(SDK)))
 
     def test_the_examples_in_the_guides_print_what_their_comments_state(self):
-        for guide in ("keys", "locks", "services", "recipes"):
+        for guide in ("keys", "locks", "services", "clients"):
             with self.subTest(guide), holdfast.testing.start_server() as server:
                 self.endpoint = server.endpoints[0]  # The comments assume an empty cluster.
                 (example,) = re.findall(r"```python\n(import .*?)```", (ROOT / f"docs/guides/{guide}.md").read_text(), re.S)
-                if guide == "recipes":  # The example can exit before or after its bad edit is logged.
+                if guide == "clients":  # The example can exit before or after its bad edit is logged.
                     example = "import logging\nlogging.disable(logging.WARNING)\n" + example
                 self.assertEqual(self.run_program(example), re.search(r"# prints (.*\n)", example)[1])
 
