@@ -7,7 +7,8 @@
 
 namespace holdfast {
 
-void invariant_broken(const char* file, int line, const char* condition, const char* why) {
+// Weak, because tests/sim/overrides.cc replaces it.
+[[gnu::weak]] void invariant_broken(const char* file, int line, const char* condition, const char* why) {
   // A full pipe must not keep the process from ending.
   pollfd log{STDERR_FILENO, POLLOUT, 0};
   if (poll(&log, 1, 1000) == 0) std::abort();

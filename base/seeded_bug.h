@@ -1,10 +1,10 @@
 #pragma once
 
 /// Where the simulator can put a bug, to see whether its checks find it: `if (HOLDFAST_SEEDED_BUG(name))` is
-/// followed by what a mistake there would do. The simulator compiles the sources a second time, with
-/// HOLDFAST_SIMULATION, and switches one on by name; everywhere else the condition is the constant `false`
-/// and nothing of it is in the program. Ref: docs/internals/simulator.md, "Seeded bugs"
-#ifdef HOLDFAST_SIMULATION
+/// followed by what a mistake there would do. The programs holdfast-sim*-seeded compile the sources a second
+/// time, with HOLDFAST_SEEDED_BUGS, and enable one bug by name. In all other programs, the condition is the
+/// constant `false`. Ref: docs/internals/simulator.md, "Seeded bugs"
+#ifdef HOLDFAST_SEEDED_BUGS
 
 #include <cstdint>
 #include <string_view>

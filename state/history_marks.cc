@@ -5,18 +5,8 @@
 
 namespace holdfast::state {
 
-namespace {
-
-#ifdef HOLDFAST_SIMULATION
-// Histories are short there, and so are their limits.
-constexpr std::uint64_t kBytesApart = 400;
-constexpr ClusterTime kTimeApart{50};
-#else
-constexpr std::uint64_t kBytesApart = HistoryMarks::kBytes;
-constexpr ClusterTime kTimeApart = HistoryMarks::kTime;
-#endif
-
-}  // namespace
+// Weak, because tests/sim/overrides.cc replaces it.
+[[gnu::weak]] HistoryMarks::Mark HistoryMarks::min_spacing() { return {kTime, kBytes}; }
 
 void HistoryMarks::begin(Revision next, ClusterTime now) {
   while (!marks_.empty()) remove_first();
@@ -46,8 +36,9 @@ bool HistoryMarks::is_due(ClusterTime now) const {
   if (marks_.empty()) return true;
   const Mark& first = marks_.begin()->second;
   const Mark& last = std::prev(marks_.end())->second;
-  return end_.bytes - last.bytes >= std::max(kBytesApart, (end_.bytes - first.bytes) / kParts) ||
-         now - last.time >= std::max(kTimeApart, (now - first.time) / kParts);
+  const Mark spacing = min_spacing();
+  return end_.bytes - last.bytes >= std::max(spacing.bytes, (end_.bytes - first.bytes) / kParts) ||
+         now - last.time >= std::max(spacing.time, (now - first.time) / kParts);
 }
 
 void HistoryMarks::add(Revision first) {

@@ -18,7 +18,7 @@ namespace holdfast::state {
 ///     revisions:    ... 40 | 41 ... 97 | 98 ... 130
 ///     marks:               41          98            end()
 ///
-/// docs/internals/decisions/0052-a-history-with-an-end.md
+/// docs/internals/design.md#compaction
 class HistoryMarks {
  public:
   struct Mark {
@@ -57,6 +57,7 @@ class HistoryMarks {
   std::size_t pending() const { return changes_.pending(); }
 
  private:
+  static Mark min_spacing();
   bool is_due(ClusterTime now) const;
   void add(Revision first);
   void remove_first();

@@ -18,13 +18,6 @@ constexpr std::size_t kLooksPerTurn = 2048;
 // Of history, looked at by one task of the store.
 constexpr std::size_t kLoadedBytes = 1 << 20;
 
-#ifdef HOLDFAST_SIMULATION
-// Members live for seconds there.
-constexpr Duration kTrimsApart = milliseconds(20);
-#else
-constexpr Duration kTrimsApart = PastIndex::kBetweenTrims;
-#endif
-
 /// Of the packs that one task looks at.
 struct Loaded {
   std::vector<config::PastChange> changes;
@@ -48,6 +41,9 @@ struct Loaded {
 };
 
 }  // namespace
+
+// Weak, because tests/sim/overrides.cc replaces it.
+[[gnu::weak]] Duration PastIndex::trim_interval() { return std::chrono::seconds(60); }
 
 PastIndex::PastIndex(state::Machine& machine, CheckpointStore& store, Loop& loop)
     : machine_(machine), store_(store), loop_(loop) {}
@@ -145,7 +141,7 @@ void PastIndex::run() {
   }
   const Revision needed = this->needed();
   if (needed <= kept_from_ || trimming_ || now < trim_from_) return;
-  trim_from_ = now + kTrimsApart;
+  trim_from_ = now + trim_interval();
   kept_from_ = needed;
   machine_.keep_changes_from(kept_from_);
   trim();

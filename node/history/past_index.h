@@ -27,7 +27,7 @@ class PastIndex {
   /// Reads extend that time by at most this much once the revision is compacted.
   static constexpr Duration kLongestPin = std::chrono::minutes(15);
   /// To forget takes a look at every key. Under load the history is compacted more often.
-  static constexpr Duration kBetweenTrims = std::chrono::seconds(60);
+  static Duration trim_interval();
 
   PastIndex(state::Machine& machine, CheckpointStore& store, Loop& loop);
 
@@ -35,7 +35,7 @@ class PastIndex {
   void start();
   /// Forgets what is not needed any more. Cheap if there is nothing to forget.
   void run();
-  /// As run(), but does not wait for kBetweenTrims or for readers of compacted revisions.
+  /// As run(), but does not wait for trim_interval() or for readers of compacted revisions.
   void trim_now();
   /// The index contains no compacted changes.
   bool is_trimmed() const { return !trimming_ && kept_from_ >= first_known(); }

@@ -1,40 +1,60 @@
-# The production code under the simulated world, compiled a second time: with the hooks for its seeded_bugs, and with an
-# INVARIANT that ends the run and not the process. Nothing else may link it.
-set(simulated)
-foreach(module base lease lock registry config auth state raft node storage client/session)
-  file(GLOB_RECURSE module_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${module}/*.cc)
-  list(APPEND simulated ${module_sources})
-endforeach()
-# What is behind the clients' protocol.
-file(GLOB calls CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/rpc/*.cc ${CMAKE_SOURCE_DIR}/rpc/reads/*.cc ${CMAKE_SOURCE_DIR}/rpc/auth/*.cc
-     ${CMAKE_SOURCE_DIR}/rpc/accounts/*.cc ${CMAKE_SOURCE_DIR}/rpc/catalog/*.cc ${CMAKE_SOURCE_DIR}/rpc/methods/*.cc
-     ${CMAKE_SOURCE_DIR}/rpc/stages/*.cc)
-list(APPEND simulated ${calls} ${CMAKE_SOURCE_DIR}/rpc/events/cluster_monitor.cc ${CMAKE_SOURCE_DIR}/rpc/probes/probe_outcome.cc
-     ${CMAKE_SOURCE_DIR}/tls/sha256.cc)
-list(REMOVE_ITEM simulated ${CMAKE_SOURCE_DIR}/base/check.cc)
-# The disk under the crash tests of storage/.
-set(faulty_disk fault_vfs.cc faulty_disk.cc faulty_files.cc)
-list(TRANSFORM faulty_disk PREPEND ${CMAKE_SOURCE_DIR}/tests/storage/)
-add_library(holdfast_simulated STATIC ${simulated} ${faulty_disk} broken_invariant.cc)
-holdfast_split_unit(holdfast_simulated)
-holdfast_use_precompiled(holdfast_simulated standard)
-target_compile_definitions(holdfast_simulated PUBLIC HOLDFAST_SIMULATION PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
-# Compiling the simulator takes several times as long as running its tests.
-target_compile_options(holdfast_simulated PRIVATE $<$<CONFIG:Release>:-O1>)
-target_include_directories(holdfast_simulated PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(holdfast_simulated PUBLIC holdfast_schema tl::expected SQLite::SQLite3 Threads::Threads
-                      PRIVATE OpenSSL::Crypto holdfast_warnings)
+file(GLOB worlds CONFIGURE_DEPENDS *.cc auth/*.cc catalog/*.cc clients/*.cc rules/*.cc)
+list(APPEND worlds ../storage/fault_vfs.cc ../storage/faulty_disk.cc ../storage/faulty_files.cc)
+file(GLOB membership CONFIGURE_DEPENDS membership/*.cc)
+list(FILTER membership EXCLUDE REGEX "/main\\.cc$")
+file(GLOB program CONFIGURE_DEPENDS program/*.cc)
 
-# The simulator is a library, so that more than one program can run worlds.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/auth/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/catalog/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/clients/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/rules/*.cc)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/broken_invariant.cc)
-add_library(holdfast_sim STATIC ${sources})
-holdfast_join_sources(holdfast_sim)
-holdfast_use_precompiled(holdfast_sim standard)
-target_compile_options(holdfast_sim PRIVATE $<$<CONFIG:Release>:-O1>)
-target_link_libraries(holdfast_sim PUBLIC holdfast_simulated PRIVATE holdfast_warnings)
+# holdfast_simulator(SUFFIX LIBRARY...): the simulators of the product code in the given libraries.
+function(holdfast_simulator suffix)
+  # An object library, because the linker would not take overrides.cc from an archive.
+  add_library(holdfast_sim${suffix} OBJECT EXCLUDE_FROM_ALL ${worlds} ${membership})
+  holdfast_join_sources(holdfast_sim${suffix})
+  holdfast_use_precompiled(holdfast_sim${suffix} standard)
+  # Compiling the simulator takes longer than running its tests.
+  target_compile_options(holdfast_sim${suffix} PRIVATE $<$<CONFIG:Release>:-O1>)
+  target_link_libraries(holdfast_sim${suffix} PUBLIC ${ARGN} PRIVATE holdfast_warnings)
 
-add_subdirectory(program)
+  add_executable(holdfast-sim${suffix} ${program})
+  add_executable(holdfast-sim-membership${suffix} membership/main.cc)
+  foreach(target holdfast-sim${suffix} holdfast-sim-membership${suffix})
+    holdfast_join_sources(${target})
+    target_link_libraries(${target} PRIVATE holdfast_sim${suffix} CLI11::CLI11 holdfast_warnings)
+    target_compile_options(${target} PRIVATE ${HOLDFAST_UNOPTIMIZED}) # the worlds run in the library
+  endforeach()
+endfunction()
+
+holdfast_simulator("" holdfast_client holdfast_peer holdfast_rpc holdfast_storage)
 add_subdirectory(cases)
-add_subdirectory(membership)
+
+# A second copy of the simulated code, which contains the seeded bugs.
+set(top ${PROJECT_SOURCE_DIR})
+set(modules base lease lock registry config auth state raft node storage client/session
+            rpc/accounts rpc/auth rpc/catalog rpc/methods rpc/reads rpc/stages)
+list(TRANSFORM modules REPLACE ".+" "${top}/\\0/*.cc")
+file(GLOB_RECURSE copied CONFIGURE_DEPENDS ${modules})
+file(GLOB calls CONFIGURE_DEPENDS ${top}/rpc/*.cc)
+set(handshake ${top}/peer/address_book.cc ${top}/peer/copies.cc ${top}/peer/handshake.cc)
+add_library(holdfast_seeded STATIC ${copied} ${calls} ${handshake} ${top}/rpc/events/cluster_monitor.cc
+                                   ${top}/rpc/probes/probe_outcome.cc ${top}/tls/sha256.cc)
+holdfast_split_unit(holdfast_seeded)
+holdfast_use_precompiled(holdfast_seeded standard)
+target_compile_definitions(holdfast_seeded PUBLIC HOLDFAST_SEEDED_BUGS PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+target_compile_options(holdfast_seeded PRIVATE $<$<CONFIG:Release>:-O1>)
+target_include_directories(holdfast_seeded PUBLIC ${top})
+target_link_libraries(holdfast_seeded PUBLIC holdfast_schema tl::expected SQLite::SQLite3 Threads::Threads
+                      PRIVATE OpenSSL::Crypto holdfast_warnings)
+holdfast_simulator(-seeded holdfast_seeded)
+
+add_executable(test_seeded_bugs cases/seeded_bugs_test.cc)
+holdfast_use_precompiled(test_seeded_bugs test)
+target_link_libraries(test_seeded_bugs PRIVATE holdfast_sim-seeded holdfast_catch holdfast_warnings)
+target_compile_definitions(test_seeded_bugs PRIVATE HOLDFAST_SOURCE_DIR="${top}"
+                                                    HOLDFAST_SIM_PROGRAM="$<TARGET_FILE:holdfast-sim-seeded>"
+                                                    HOLDFASTD_PROGRAM="$<TARGET_FILE:holdfastd>"
+                                                    HOLDFAST_PROGRAM="$<TARGET_FILE:holdfast>")
+set_target_properties(holdfast_seeded holdfast-sim-seeded holdfast-sim-membership-seeded test_seeded_bugs
+                      PROPERTIES EXCLUDE_FROM_ALL ON)
+add_test(NAME "seeded_bugs: the simulator finds each" COMMAND test_seeded_bugs)
+add_test(NAME "seeded_bugs: the simulator of automatic membership finds each" COMMAND holdfast-sim-membership-seeded --seeded-bugs)
+set_tests_properties("seeded_bugs: the simulator finds each" "seeded_bugs: the simulator of automatic membership finds each"
+                     PROPERTIES LABELS seeded_bugs TIMEOUT 1200 PROCESSORS 3)

@@ -1,7 +1,9 @@
 #include "tests/sim/seeded_bugs.h"
 
 #include <algorithm>
+#include <cstdio>
 
+#include "base/check.h"
 #include "base/seeded_bug.h"
 #include "tests/sim/world.h"
 
@@ -261,8 +263,19 @@ const SeededBug* find_seeded_bug(std::string_view name) {
   return found == seeded_bugs().end() ? nullptr : &*found;
 }
 
+#ifdef HOLDFAST_SEEDED_BUGS
 SeededBugSwitch::SeededBugSwitch(std::string_view name) { seeded_bug::active = seeded_bug::id(name); }
 SeededBugSwitch::~SeededBugSwitch() { seeded_bug::active = 0; }
+bool require_seeded_bugs(const char*) { return true; }
+#else
+SeededBugSwitch::SeededBugSwitch(std::string_view) { INVARIANT(false, "this program has no seeded bugs"); }
+SeededBugSwitch::~SeededBugSwitch() = default;
+bool require_seeded_bugs(const char* program) {
+  std::fprintf(stderr, "%s runs the shipped code, which has no seeded bugs: build and run %s-seeded\n",
+               program, program);
+  return false;
+}
+#endif
 
 std::optional<Kill> try_seed(const SeededBug& seeded_bug, std::uint64_t seed) {
   WorldResult broken;

@@ -24,6 +24,9 @@ const std::vector<SeededBug>& seeded_bugs();
 /// Null: there is none of that name.
 const SeededBug* find_seeded_bug(std::string_view name);
 
+/// Prints an error and returns false if `program` was built without the seeded bugs.
+bool require_seeded_bugs(const char* program);
+
 /// Switches one on as long as it lives.
 class SeededBugSwitch {
  public:

@@ -45,6 +45,7 @@ TEST_CASE("every seeded bug has its hooks, and every hook its seeded bug") {
   CHECK(listed == hooks());
 }
 
+#ifdef HOLDFAST_SEEDED_BUGS
 std::map<std::string, std::uint64_t> pinned_seeds() {
   std::ifstream file(fs::path(HOLDFAST_SOURCE_DIR) / "tests/sim/pinned_seeds.txt");
   std::map<std::string, std::uint64_t> seeds;
@@ -52,8 +53,7 @@ std::map<std::string, std::uint64_t> pinned_seeds() {
   return seeds;
 }
 
-// Hidden from the label `sim`. CMakeLists.txt runs it under the label `seeded_bugs`.
-TEST_CASE("every seeded bug is found", "[.]") {
+TEST_CASE("every seeded bug is found") {
   const auto pinned = pinned_seeds();
   INFO("tests/sim/pin-seeds updates the pinned seeds");
   CHECK(pinned.size() == seeded_bugs().size());
@@ -83,6 +83,7 @@ TEST_CASE("no hook of a seeded bug is in what ships") {
   CHECK_FALSE(contains(HOLDFASTD_PROGRAM, active));
   CHECK_FALSE(contains(HOLDFAST_PROGRAM, active));
 }
+#endif
 
 }  // namespace
 }  // namespace holdfast::sim

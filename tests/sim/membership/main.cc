@@ -93,10 +93,10 @@ bool run_seeds(const Arguments& arguments) {
     }
     if (!outcome.failure) continue;
     ++failed;
-    std::printf("seed %" PRIu64 " FAILED: %s: %s\n  replay: holdfast-sim-membership --seed %" PRIu64
+    std::printf("seed %" PRIu64 " FAILED: %s: %s\n  replay: holdfast-sim-membership%s --seed %" PRIu64
                 " --trace%s\n",
                 seed, std::string(name_of(outcome.failure->invariant)).c_str(), outcome.failure->what.c_str(),
-                seed, options.c_str());
+                bug ? "-seeded" : "", seed, options.c_str());
     std::fflush(stdout);
   }
   for (const auto& [event, count] : counts) std::printf("%10" PRIu64 " %s\n", count, event.c_str());
@@ -146,6 +146,8 @@ int main(int argc, char** argv) {
   app.add_flag("--seeded-bugs", finds_bugs, "Check that every seeded bug is found");
   CLI11_PARSE(app, argc, argv);
 
+  const bool needs_bugs = finds_bugs || !arguments.seeded_bug.empty();
+  if (needs_bugs && !holdfast::sim::require_seeded_bugs("holdfast-sim-membership")) return 2;
   if (!finds_bugs) return run_seeds(arguments) ? 0 : 1;
   bool has_found_all = true;
   for (const auto& bug : kSeededBugs) has_found_all = find_bug(bug, run_world) && has_found_all;

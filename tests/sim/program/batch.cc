@@ -71,8 +71,8 @@ class Account {
     ++failed_;
     std::string seeded_bug = batch_.seeded_bug.empty() ? "" : " --seeded-bug " + batch_.seeded_bug;
     if (batch_.sqlite) seeded_bug += " --sqlite";
-    std::printf("seed %" PRIu64 " FAILED: %s\n  replay: holdfast-sim --seed %" PRIu64 "%s --trace\n", seed,
-                what.c_str(), seed, seeded_bug.c_str());
+    std::printf("seed %" PRIu64 " FAILED: %s\n  replay: holdfast-sim%s --seed %" PRIu64 "%s --trace\n", seed,
+                what.c_str(), batch_.seeded_bug.empty() ? "" : "-seeded", seed, seeded_bug.c_str());
     std::fflush(stdout);
   }
   void progress() {

@@ -44,6 +44,7 @@ int main(int argc, char** argv) {
       std::printf("%s\n", std::string(seeded_bug.name).c_str());
     return 0;
   }
+  if ((all_seeded_bugs || !batch.seeded_bug.empty()) && !require_seeded_bugs("holdfast-sim")) return 2;
   if (all_seeded_bugs) return run_seeded_bugs(batch.processes) ? 0 : 1;
   if (seed->count() == 0 && !batch.seeded_bug.empty())
     batch.first_seed = find_seeded_bug(batch.seeded_bug)->first_seed;
