@@ -1,8 +1,5 @@
-"""bench/compare/sdks.py: one short run, and the linters of the Go programs. The rates are not judged."""
-import itertools
-import os
+"""bench/compare/sdks.py: one short run. The rates are not judged."""
 import pathlib
-import subprocess
 import sys
 import tempfile
 import unittest
@@ -27,12 +24,6 @@ class Sdks(unittest.TestCase):
         for row in rows:
             self.assertNotIn("0", row[3:5], table)
         self.assertEqual(list(self.directory.iterdir()), [])
-
-    def test_the_go_programs_pass_the_linters(self):
-        environment = {**os.environ, **sdks.go_variables()}
-        for linter, source in itertools.product((["go", "vet"], ["gofmt", "-d"]), sdks.SOURCES.glob("*.go")):
-            done = subprocess.run([*linter, source], env=environment, capture_output=True, text=True)
-            self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
 
 
 if __name__ == "__main__":

@@ -32,6 +32,6 @@ set_property(TEST "style: unchecked" APPEND PROPERTY ENVIRONMENT HOLDFAST_NPM_DI
 
 # The result does not depend on the preset.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  holdfast_style_test("clang takes every file" ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
-  holdfast_compiler_tests("style: clang takes every file")
+  holdfast_style_test("clang-tidy" ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
+  holdfast_compiler_tests("style: clang-tidy")
 endif()

@@ -237,7 +237,7 @@ def names_below(folder):
 def folder_readmes(root):
     for module in MODULES:
         if (root / module).is_dir() and not (root / module / "README.md").exists():
-            yield f"{module}/README.md is missing: purpose, place in a request's path, includes, invariants, tests"
+            yield f"{module}/README.md is missing: state the folder's purpose and invariants"
         for readme in (root / module).rglob("README.md"):
             if "node_modules" in readme.relative_to(root).parts:
                 continue

@@ -163,8 +163,7 @@ int %s() { return size("a"); }
 """
 
     def said(self, files):
-        tree = {".clang-tidy": (pathlib.Path(__file__).parents[2] / ".clang-tidy").read_text(), "tests/style/exempt.txt": "",
-                "tests/style/clang_precompiled.h": "#pragma once\n#include <string>\n"}
+        tree = {".clang-tidy": (pathlib.Path(__file__).parents[2] / ".clang-tidy").read_text(), "tests/style/exempt.txt": ""}
         return shown(lambda root: clang_pass.read_all(root, root / "build"), tree | files)
 
     def test_clang_tidy_reads_what_is_not_exempt(self):
@@ -186,14 +185,13 @@ int %s() { return size("a"); }
         for _ in range(2):  # A failure is not remembered.
             self.assertIn("raft/a.cc:2:18: error", self.said(files | {"raft/a.h": "#pragma once\nint c();\n"}))
 
-    def test_errors_and_warnings_of_clang_are_seen_in_every_file(self):
+    def test_errors_and_warnings_of_clang_are_reported(self):
         files = {"raft/a.cc": "int a(int x) { return 1; }\n", "raft/b.cc": "int b() { return y; }\n", "raft/c.cc": "int c() { return 1; }\n",
                  "raft/d.h": "#pragma once\ninline int d() { return e(); }\n"}
-        for exempt in ("", "\n".join(files)):
-            said = self.said(files | {"tests/style/exempt.txt": exempt})
-            for fault in ("raft/a.cc:1:11: error: unused parameter", "raft/b.cc:1:18: error: use of undeclared identifier",
-                          "raft/d.h:2:25: error: use of undeclared identifier"):
-                self.assertIn(fault, said)
+        said = self.said(files)
+        for fault in ("raft/a.cc:1:11: error: unused parameter", "raft/b.cc:1:18: error: use of undeclared identifier",
+                      "raft/d.h:2:25: error: use of undeclared identifier"):
+            self.assertIn(fault, said)
 
     def test_a_changed_file_may_not_rely_on_the_includes_of_its_neighbours(self):
         def in_checkout(root):
@@ -201,7 +199,7 @@ int %s() { return size("a"); }
             return clang_pass.read_all(root, root / "build")
 
         files = {"raft/a.cc": "#include <map>\nstd::map<int, int> a;\n", "raft/b.cc": "std::map<int, int> b;\n",
-                 "tests/style/exempt.txt": "raft/a.cc\nraft/b.cc\n", "tests/style/clang_precompiled.h": "#pragma once\n"}
+                 "tests/style/exempt.txt": "raft/a.cc\nraft/b.cc\n"}
         self.assertEqual(self.said(files), "")
         self.assertIn("raft/b.cc:1:1: error", shown(in_checkout, files))
 

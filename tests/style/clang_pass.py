@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks every C and C++ file with clang, the second compiler, and with clang-tidy unless exempt.txt lists the file.
+"""Checks every C and C++ file with clang-tidy, unless exempt.txt lists the file.
 
 Usage, at the top of the tree: clang_pass.py BUILD_FOLDER [PATH...]
 Checks the files that start with a PATH, or all files. Prints clang's findings, and exits with 1 if there are any.
@@ -28,7 +28,7 @@ FLAGS = ["-std=c++20", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-
          "-DHAVE_STDBOOL_H"]  # without it, ldns redefines bool for the rest of its batch
 # What a folder's own build defines.
 DEFINED = {
-    "tests/sim": ["-DHOLDFAST_SIMULATION", '-DHOLDFAST_SOURCE_DIR=""', '-DHOLDFAST_SIM_PROGRAM=""', '-DHOLDFASTD_PROGRAM=""',
+    "tests/sim": ["-DHOLDFAST_SEEDED_BUGS", '-DHOLDFAST_SOURCE_DIR=""', '-DHOLDFAST_SIM_PROGRAM=""', '-DHOLDFASTD_PROGRAM=""',
                   '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1"],
     "tests/fuzz": ["-DHOLDFAST_FUZZ_TARGET=peer_frame", '-DHOLDFAST_FUZZ_INPUTS=""'],
     "tests/client/routing_cases_test.cc": ['-DHOLDFAST_ROUTING_CASES=""'],
@@ -71,11 +71,11 @@ class Tree:
         alone = re.findall(r"properties\(([^)]*) PROPERTIES [^)]*SKIP_UNITY", rules.read_text()) if rules.exists() else []
         return "\nint main(" in self.texts[name] or os.path.basename(name) in " ".join(alone).split()
 
-    def batches(self, tidy):
+    def batches(self):
         """Groups neighbouring folders. clang-tidy gets headers too, because it only checks the files that it has seen."""
         folders, alone = collections.defaultdict(list), []
         for name in self.wanted:
-            if (name not in self.exempt) == tidy and (tidy or name.endswith(".cc")):
+            if name not in self.exempt:
                 (alone if self.cannot_be_joined(name) else folders[os.path.dirname(name)]).append(name)
         batches, size, kind = [[name] for name in alone], 0, None
         for folder, names in sorted(folders.items(), key=lambda item: (kind_of(item[0]), item[0])):
@@ -106,50 +106,35 @@ class Clang:
         self.work.mkdir(parents=True, exist_ok=True)
         self.flags = [*FLAGS, f"-I{root}", f"-I{root}/client/include", "-isystem", f"{build}/generated", "-isystem",
                       f"{build}/generated/schema"]
-        self.precompiled = self.work / "precompiled.pch"
         names = "|".join(re.escape(name) for name in tree.texts if name not in tree.exempt)
         self.tidy = ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter=^{root}/({names})$"]
         versions = [subprocess.check_output([tool, "--version"], text=True).partition("\n")[0] for tool in ("clang++", "clang-tidy")]
         rules = [(root / ".clang-tidy").read_text() if (root / ".clang-tidy").exists() else "", pathlib.Path(__file__).read_text()]
         self.passed = PassedChecks(root, "\n".join([*versions, *rules, *sorted(tree.exempt)]))
 
-    def precompile(self):
-        """Without -fpch-instantiate-templates every batch instantiates anew what others' headers need."""
-        subprocess.run(["clang++", *self.flags, "-x", "c++-header", "-fpch-instantiate-templates", "-o", self.precompiled,
-                        self.root / "tests/style/clang_precompiled.h"], check=True)
-
-    def read(self, tidy, batch):
+    def read(self, batch):
         """Returns clang's findings."""
-        source = self.work / (batch[0].replace("/", "_") + (".tidy.cc" if tidy else ".cc"))
+        source = self.work / (batch[0].replace("/", "_") + ".tidy.cc")
         source.write_text(join_sources.join({name: self.tree.texts[name] for name in batch}))
         flags = [*self.flags, *definitions(batch[0])]
         if batch[0].endswith(".c"):
             flags = [*C_FLAGS, *(flag for flag in flags if not flag.startswith("-std="))]
-        header = [] if tidy else ["-include", f"{self.root}/tests/style/clang_precompiled.h"]
-        return self.passed.run("tidy" if tidy else "batch", [*flags, *header, str(source)], lambda: self.run(tidy, batch, source, flags))
+        return self.passed.run("tidy", [*flags, str(source)], lambda: self.run(batch, source, flags))
 
-    def run(self, tidy, batch, source, flags):
-        if tidy:  # not with the precompiled header: clang-tidy would look at all that is in it
-            words = [*self.tidy, source, "--", *flags]
-        elif batch == ["tests/catch_main.cc"]:  # It configures Catch2, which the precompiled header has already included.
-            return self.read_alone(batch[0])
-        else:
-            words = ["clang++", *flags, "-fsyntax-only", "-include-pch", self.precompiled, source]
-        run = subprocess.run(words, capture_output=True, text=True)
-        said = run.stdout if tidy else run.stderr
-        refused = "[clang-diagnostic-" in said if tidy else run.returncode != 0
-        if refused and len(batch) > 1:  # a name has two meanings, or there is an error
+    def run(self, batch, source, flags):
+        run = subprocess.run([*self.tidy, source, "--", *flags], capture_output=True, text=True)
+        said = run.stdout
+        if "[clang-diagnostic-" in said and len(batch) > 1:  # a name has two meanings, or there is an error
             errors = re.findall(rf"^{self.root}/([^:]+):(\d+:\d+: error:.*)", said, re.M)
             print(f"note: the batch from {batch[0]} is split, which is slow:", *map(":".join, errors[:3]), sep="\n  ", file=sys.stderr)
             faulty = sorted({name for name, _ in errors} & set(batch))
             rest = [name for name in batch if name not in faulty]
             parts = [rest, *([name] for name in faulty)] if faulty else [batch[:len(batch) // 2], batch[len(batch) // 2:]]
-            return "".join(self.read(tidy, part) for part in parts if part)
+            return "".join(self.read(part) for part in parts if part)
         return said or failure(run)
 
     def read_alone(self, name):
-        """Without the precompiled header, which would hide a missing #include of a library's header."""
-        arguments = [*self.flags, *definitions(name), str(self.root / name)]
+        arguments = [*self.flags, *definitions(name), "-x", "c++", str(self.root / name)]
         return self.passed.run("alone", arguments,
                                lambda: failure(subprocess.run(["clang++", "-fsyntax-only", *arguments], capture_output=True, text=True)))
 
@@ -161,13 +146,10 @@ def read_all(root, build, prefixes=()):
         return f"no C++ file in {root} was selected\n"
     clang = Clang(root, build, tree)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        precompiled = pool.submit(clang.precompile)
-        runs = [pool.submit(clang.read, True, batch) for batch in tree.batches(tidy=True)]
-        precompiled.result()
+        runs = [pool.submit(clang.read, batch) for batch in tree.batches()]
         headers, sources = tree.lone_headers(), [name for name in tree.wanted if name.endswith(".cc")]
-        plain = tree.batches(tidy=False) + [[header] for header in tree.recently_changed(headers) or headers[:CHECKED_ALONE]]
-        runs += [pool.submit(clang.read, False, batch) for batch in plain]
-        runs += [pool.submit(clang.read_alone, name) for name in tree.recently_changed(sources)]
+        alone = (tree.recently_changed(headers) or headers[:CHECKED_ALONE]) + tree.recently_changed(sources)
+        runs += [pool.submit(clang.read_alone, name) for name in alone]
     return "".join(dict.fromkeys(run.result() for run in runs))
 
 

@@ -41,7 +41,7 @@ def linted_by_script(root, script, linter, stand_in):
 
 def unchecked(root):
     covered = check.exempt(root, "exempt_from_lint.txt").union(
-        *clang_pass.Tree(root, ()).batches(tidy=True), (name for name in check.exempt(root) if name.endswith(check.C_SUFFIXES)),
+        *clang_pass.Tree(root, ()).batches(), (name for name in check.exempt(root) if name.endswith(check.C_SUFFIXES)),
         check.precompiled_headers(root), check.linted_python(root), check.linted_shell(root), check.go_benchmarks(root),
         javascript.linted(root), javascript.linted_with_console(root), *(linted_by_script(root, *row) for row in STAND_INS))
     return [name for name in check.project_files(root) if name not in covered and is_source(root / name)]
