@@ -85,17 +85,18 @@ function(holdfast_test name)
 endfunction()
 
 # holdfast_process_tests(LABEL FILE...): runs FILE_test.py of the current folder as one test, against the real programs.
+# The tests start Python many times, so Python caches its bytecode even if the environment turns that off.
 function(holdfast_process_tests label)
   foreach(file ${ARGN})
-    add_test(NAME "${label}: ${file}" COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/run_unittest.py ${file}_test
+    add_test(NAME "${label}: ${file}" COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/run_unittest.py ${file}_test
              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
     # COST starts these long tests before the short Catch2 cases, which then fill the slots at the end of a run.
     set_tests_properties(
       "${label}: ${file}"
       PROPERTIES LABELS ${label} TIMEOUT 600 COST 10 SKIP_RETURN_CODE 77 ENVIRONMENT
-                 "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
+                 "HOLDFAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster;PYTHONDONTWRITEBYTECODE=")
   endforeach()
 endfunction()
 
 # The command that runs a file of Node.js tests. It exits with 77 if all cases were skipped.
-set(HOLDFAST_NODE_TEST ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/run_suite.py node)
+set(HOLDFAST_NODE_TEST ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/run_suite.py node)

@@ -1,23 +1,28 @@
 # shellcheck shell=bash
 # Reads tests/labels.txt for scripts/test, scripts/test-presets and scripts/deps.
 
-# select_labels TIER REGEX: sets the arrays labels, label_targets and label_packages for the labels that match REGEX.
-# TIER is main, extended or all. Exits with status 2 if no label matches.
+# select_labels TIERS REGEX: sets the arrays labels, label_targets and label_packages for the labels that match REGEX.
+# TIERS is "all" or a list such as "main ci". Exits with status 2 if no label matches.
 select_labels() {
-  local line packages words known=()
+  local line label tier targets packages words known=()
+  local -A targets_of packages_of
   labels=() label_targets=() label_packages=()
   while IFS='|' read -r line packages; do
-    read -ra words <<<"${line%%#*}"
-    [[ ${#words[@]} -gt 0 && ($1 == all || $1 == "${words[1]}") ]] || continue
-    known+=("${words[0]}")
-    [[ ${words[0]} =~ $2 ]] || continue
-    labels+=("${words[0]}")
-    label_targets+=("${words[@]:2}")
-    read -ra words <<<"$packages"
-    label_packages+=("${words[@]}")
+    read -r label tier targets <<<"${line%%#*}"
+    [[ -n $label ]] || continue
+    [[ $targets != @* ]] || packages=${packages_of[${targets#@}]} targets=${targets_of[${targets#@}]}
+    [[ -v targets_of[$label] || ($1 != all && " $1 " != *" $tier "*) ]] || known+=("$label")
+    targets_of[$label]+=" $targets" packages_of[$label]+=" $packages"
   done <"$(dirname "${BASH_SOURCE[0]}")/../tests/labels.txt"
+
+  for label in "${known[@]}"; do
+    [[ $label =~ $2 ]] || continue
+    labels+=("$label")
+    read -ra words <<<"${targets_of[$label]}" && label_targets+=("${words[@]}")
+    read -ra words <<<"${packages_of[$label]}" && label_packages+=("${words[@]}")
+  done
   if [ ${#labels[@]} -eq 0 ]; then
-    echo "$0: no test label matches \"$2\"$([ "$1" = all ] || echo " in the $1 tier"). Choose from: $(printf '%s\n' "${known[@]}" | sort -u | xargs)" >&2
+    echo "$0: no test label matches \"$2\"$([ "$1" = all ] || echo " in the selected tiers"). Choose from: $(printf '%s\n' "${known[@]}" | sort | xargs)" >&2
     exit 2
   fi
 }

@@ -7,7 +7,7 @@ holdfast_process_tests(cluster initial_users empty_start reference large_values 
 set_tests_properties("cluster: logins" PROPERTIES PROCESSORS 3)
 # The default timeouts hold only on a machine that is not overloaded.
 holdfast_process_tests(cluster defaults)
-set_tests_properties("cluster: defaults" PROPERTIES RUN_SERIAL ON)
+set_tests_properties("cluster: defaults" PROPERTIES LABELS "cluster;smoke" RUN_SERIAL ON)
 holdfast_process_tests(limits large_lists memory many_watchers buffers response_memory)
 # These tests need other projects' servers.
 holdfast_process_tests(integrations metrics prometheus proxies service dns_clients discovery_resolver http_routes
@@ -15,8 +15,9 @@ holdfast_process_tests(integrations metrics prometheus proxies service dns_clien
 
 # The README's first command; the programs are built already, so this is the tour alone.
 if(CMAKE_BINARY_DIR STREQUAL "${CMAKE_SOURCE_DIR}/build/release")
-  add_test(NAME "cluster: quickstart" COMMAND ${CMAKE_SOURCE_DIR}/scripts/quickstart)
-  set_tests_properties("cluster: quickstart" PROPERTIES LABELS cluster TIMEOUT 180 RUN_SERIAL ON)
+  add_test(NAME "cluster: quickstart"
+           COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/without_reaper.py ${CMAKE_SOURCE_DIR}/scripts/quickstart)
+  set_tests_properties("cluster: quickstart" PROPERTIES LABELS "cluster;smoke" TIMEOUT 180 RUN_SERIAL ON)
 endif()
 
 add_library(fault_shim MODULE fault_shim.cc)

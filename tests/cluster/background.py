@@ -43,7 +43,7 @@ class Process(unittest.TestCase):
 
     def start(self) -> None:
         self.output = tempfile.TemporaryFile("w+", errors="replace")
-        self.process = subprocess.Popen([sys.executable, "-B", RUNNER, self.name], stdin=subprocess.DEVNULL, stdout=self.output,
+        self.process = subprocess.Popen([sys.executable, RUNNER, self.name], stdin=subprocess.DEVNULL, stdout=self.output,
                                         stderr=subprocess.STDOUT)
 
     def runTest(self) -> None:

@@ -4,3 +4,8 @@ target_link_libraries(session_holder PRIVATE holdfast_client holdfast_warnings)
 holdfast_use_precompiled(session_holder program)
 
 holdfast_process_tests(formats formats)
+
+set(upgrade "upgrade: a rolling upgrade from the newest release")
+add_test(NAME ${upgrade} COMMAND ${PROJECT_SOURCE_DIR}/scripts/test-upgrade newest ${PROJECT_BINARY_DIR})
+set_tests_properties(${upgrade} PROPERTIES LABELS upgrade)
+holdfast_compiler_tests(${upgrade})

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
-REAL_PROGRAMS = "awk bash cat chmod dirname echo env fold grep mkdir mktemp nproc rm sed sort tail tee touch xargs".split()
+REAL_PROGRAMS = "awk bash cat chmod cp dirname echo env fold git grep mkdir mktemp nproc rm sed sha256sum sort tail tee touch xargs".split()
 STAND_INS = {
     "id": "echo 0",
     "cmake": "",
@@ -20,6 +20,7 @@ STAND_INS = {
         for word; do touch "$DPKG_ROOT/installed/$word"; done; exit "${APT_STATUS:-0}" """,
     "ctest": """[ "$1" != --help ] || { echo "  -V,--verbose  = Enable verbose output from tests."; exit; }
         mkdir -p build/release/Testing
+        [[ $* != *"--label-regex ^(${AT_LABEL:-})"* ]] || eval "$ACTION"
         [ -z "$RESULT" ] || echo "<testsuite>$RESULT</testsuite>" >build/release/Testing/results.xml; exit "${CTEST_STATUS:-0}" """,
 }
 PASSED = '<testcase name="a" status="run"/>'
@@ -66,15 +67,66 @@ class Scripts(unittest.TestCase):
         self.script("test")
         self.assertNotRegex(" ".join(self.installed()), "golang|jdk|chromium|nginx|etcd")
 
+    def skip_installation(self):
+        """scripts/deps is slow with the stand-ins, and a run in steps calls it many times."""
+        (self.root / "scripts/deps").write_text("#!/bin/sh\n")
+
+    def runs_of(self, label):
+        """How often the last script selected the label."""
+        selections = [re.search(r"--label-(regex|exclude) (\S+)|$", call).groups() for call in self.calls("ctest")]
+        return sum(not kind or bool(re.search(pattern, label)) == (kind == "regex") for kind, pattern in selections)
+
     def test_the_tiers_complement_each_other(self):
-        self.script("test")
-        main = self.calls("ctest")[0].partition("--label-regex ")[2]
-        self.assertRegex("raft", main)
-        self.assertNotRegex("rpc_etcd", main)
-        self.script("test --extended")
-        self.assertEqual(self.calls("ctest")[0].partition("--label-exclude ")[2], main)
+        self.skip_installation()
+        labels = ("lint", "raft", "sdk", "not_in_the_table", "sdk_matrix")
+        for options, runs in (("--tier lint", "10000"), ("", "01000"), ("--tier ci", "00110"), ("--tier slow", "00001"),
+                              ("--extended", "10111"), ("--all", "11111")):
+            for ctest_options in ("", "-R vote"):
+                self.script(f"test {options} {ctest_options}")
+                self.assertEqual("".join(str(self.runs_of(label)) for label in labels), runs, (options, ctest_options))
+
+    def test_the_linters_compile_nothing(self):
+        self.script("test --tier lint")
+        self.assertRegex(self.calls("cmake")[-1], "--target build.ninja$")
+
+    def commit(self):
+        (self.root / ".gitignore").write_text("/build\n/calls\n/installed\n")
+        for command in ("init", "add .", "-c user.name=a -c user.email=a@example.org commit -m first"):
+            subprocess.run(["git", *command.split()], cwd=self.root, check=True, capture_output=True)
+
+    def interrupt_all(self):
+        self.script("test --all", -9, AT_LABEL="package", ACTION="kill -9 $PPID")
+
+    def test_an_interrupted_run_resumes_and_a_complete_run_starts_again(self):
+        self.skip_installation()
+        self.commit()
+        self.interrupt_all()
+        resumed = self.script("test --all")
+        self.assertEqual([self.runs_of(label) for label in ("raft", "sdk", "package", "upgrade")], [0, 0, 1, 1])
+        self.assertEqual(self.script("test --all").splitlines()[-1], resumed.splitlines()[-1], "both totals count every step")
+        self.assertEqual(self.runs_of("raft"), 1)
+
+    def test_a_run_does_not_resume_after_a_change_or_outside_a_checkout(self):
+        self.skip_installation()
+        self.interrupt_all()
+        self.interrupt_all()
+        self.assertEqual(self.runs_of("raft"), 1)
+        self.commit()
+        self.interrupt_all()
+        for name, text in (("tests/expected_skips.txt", ""), ("untracked", "a"), ("untracked", "b")):
+            (self.root / name).write_text(text)
+            self.interrupt_all()
+            self.assertEqual(self.runs_of("raft"), 1, name)
+        self.script("test --all", HOLDFAST_STRICT="1")
+        self.assertEqual(self.runs_of("raft"), 1)
+
+    def test_a_failed_step_does_not_stop_the_others_and_runs_again(self):
+        self.skip_installation()
+        self.commit()
+        self.script("test --all", 1, AT_LABEL="package", ACTION="CTEST_STATUS=8")
+        self.assertEqual(self.runs_of("upgrade"), 1)
         self.script("test --all")
-        self.assertNotRegex(self.calls("ctest")[0], "--label-(regex|exclude)")
+        self.assertEqual((self.runs_of("package"), len(self.calls("ctest"))), (1, 1))
 
     def test_an_unknown_label_fails_before_anything_is_installed(self):
         self.assertRegex(self.script("test -L typo", 2), 'no test label matches "typo".* raft ')
@@ -84,7 +136,8 @@ class Scripts(unittest.TestCase):
         for command in ("quickstart --help", "build --help", "test --help", "test-presets --help"):
             self.assertIn(f"scripts/{command.split()[0]}", self.script(command))
             self.assertEqual(self.calls("cmake") + self.calls("apt-get"), [])
-        for command in ("quickstart typo", "build -j1", "test typo", "test --typo", "test -R", "test-presets asan typo"):
+        for command in ("quickstart typo", "build -j1", "test typo", "test --typo", "test -R", "test --tier typo",
+                        "test-presets asan typo"):
             self.assertIn(command.split()[-1], self.script(command, 2))
             self.assertEqual(self.calls("cmake") + self.calls("apt-get"), [])
         self.assertIn("JOBS", self.script("test-presets asan", 2, JOBS="many"))
