@@ -105,7 +105,7 @@ void add_unsupported_flags(std::vector<Flag>& table) {
       "use one --peer-cert-file that allows both server and client authentication");
   add({"auth-token"}, {"simple"}, "Holdfast's own tokens are valid on every member and survive restarts");
   add({"auth-token-ttl"}, {"300"},
-      "the lifetime of a login is not configurable; use holdfast token create "
+      "the lifetime of a login is not configurable; use holdfast user token "
       "for tokens with another lifetime");
   add({"host-whitelist"}, {"*"},
       "use https URLs, or list the host names whose web pages may call this member in --allow-host");

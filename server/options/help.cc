@@ -18,14 +18,15 @@ constexpr std::string_view kSummary =
 constexpr std::string_view kExamples =
     "  $ holdfastd\n"
     "  $ holdfastd --config /etc/holdfast.toml\n"
-    "  $ holdfastd --name n1 --peer-listen h1:2380 --cluster n1=h1:2380,n2=h2:2380,n3=h3:2380\n"
-    "  $ holdfastd --name n4 --peer-listen h4:2380 --join h1:2379\n"
+    "  $ holdfastd --name n1 --listen h1:2379 --peer-listen h1:2380 \\\n"
+    "      --cluster n1=h1:2380,n2=h2:2380,n3=h3:2380\n"
+    "  $ holdfastd --name n4 --listen h4:2379 --peer-listen h4:2380 --join h1:2379\n"
     "  $ holdfastd etcd --config-file /etc/etcd/etcd.conf.yml\n";
 
 constexpr std::string_view kNotes[] = {
     "Without options, holdfastd runs a single-member cluster that stores its data in ./holdfast-data and "
     "serves clients on 127.0.0.1:2379.",
-    "Defaults are in brackets. Durations and sizes need a unit, for example 500ms, 7d or 512MiB.",
+    "Defaults are in brackets. Durations need a unit, as in 500ms or 7d. Sizes accept one, as in 512MiB.",
     "You can also set an option with an environment variable (HOLDFAST_DATA_DIR for --data-dir) or in the "
     "TOML file (data-dir = \"DIR\"). The command line overrides the environment, and the environment "
     "overrides the file.",
