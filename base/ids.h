@@ -41,7 +41,7 @@ using LeaseId = StrongId<struct LeaseIdTag>;
 using UserId = StrongId<struct UserIdTag>;  ///< never given twice, not even to a user of the same name
 /// A fencing token: the number of a lock grant, counted over all locks, never reused.
 using Token = StrongId<struct TokenTag>;
-/// Counts changes that can be watched: see docs/reference/glossary.md.
+/// Counts changes that can be watched: see docs/start/concepts.md.
 using Revision = StrongId<struct RevisionTag>;
 
 }  // namespace holdfast

@@ -7,7 +7,7 @@
 #include "base/result.h"
 
 /// A checkpoint stores each large value of a key once, under an ID. Rows and history packs contain only the
-/// ID. Ref: docs/internals/decisions/0070-large-values.md
+/// ID. Ref: docs/internals/design.md#large-values
 namespace holdfast {
 
 /// Rises with each large value that a member stores. Zero: the value is stored with its key. IDs belong to a

@@ -80,7 +80,7 @@ static_assert(kMaxReadPageBytes + kMaxRequestBytes < kMaxClientFrameBytes);  // 
 static_assert(kMaxClientFrameBytes <= kMaxConnectionQueueBytes);
 
 /// A restore raises revisions and fencing tokens by at least this number, which is more than a cluster issues
-/// between a backup and its loss. Ref: docs/internals/decisions/0053-restoring.md
+/// between a backup and its loss. Ref: docs/internals/design.md#restore
 constexpr std::uint64_t kRestoreJump = std::uint64_t{1} << 32;
 
 }  // namespace holdfast::limits

@@ -37,7 +37,7 @@ enum class Errc : std::uint16_t {
   kHistoryChanged = 27,  ///< what the caller has seen is not in this cluster's history
   kLeaseExists = 28,     ///< the number that a lease was to have is taken
   kFutureRevision = 29,  ///< there is no such revision yet
-  // Sessions: see docs/reference/glossary.md.
+  // Sessions: see docs/start/concepts.md.
   kSessionWindowFull = 30,
   // The cluster did not take the request; it certainly had no effect.
   kNotLeader = 40,

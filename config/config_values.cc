@@ -4,7 +4,7 @@
 #include "config/config_table.h"
 #include "config/key_memory.h"
 
-/// Loads and migrates the large values. Ref: docs/internals/decisions/0070-large-values.md
+/// Loads and migrates the large values. Ref: docs/internals/design.md#large-values
 namespace holdfast::config {
 
 static_assert(uncounted_bytes(ConfigTable::kLargeValueBytes) == 0, "a smaller value never counts for more");

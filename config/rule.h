@@ -12,7 +12,7 @@
 
 namespace holdfast::config {
 
-/// A restriction on the writes of keys. Ref: docs/reference/rules.md
+/// A restriction on the writes of keys. Ref: docs/guides/keys.md#validation-rules
 struct Rule {
   /// The numbers are stored: DO NOT CHANGE THEM.
   enum class Type : std::uint8_t {

@@ -24,7 +24,7 @@ namespace holdfast::config {
 ///
 /// A walk takes rows as they are when it comes by, and may go on over several checkpoints: what is changed
 /// behind its back is newer than its beginning, up to which the rows stand when it has ended (a fuzzy
-/// checkpoint). Ref: Mohan et al., ARIES (TODS 1992) §5.4; docs/internals/decisions/0035-rows-that-lag.md
+/// checkpoint). Ref: Mohan et al., ARIES (TODS 1992) §5.4; docs/internals/design.md#lagging-rows
 class StaleRowTracker {
  public:
   /// nullopt: there is no such row any more.

@@ -13,7 +13,7 @@ namespace holdfast::node {
 /// Tells whether this member's state is what the others have. At an entry that the leader proposes for that
 /// (state::CompareStates) every member notes its digest and tells the others; each judges itself by what a
 /// majority of the voters has, so that neither a wrong leader nor a wrong follower can stop those that are
-/// right. Ref: docs/internals/decisions/0049-members-compare-their-states.md
+/// right. Ref: docs/internals/design.md#digests
 class StateComparison {
  public:
   enum class Verdict {

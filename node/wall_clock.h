@@ -14,7 +14,7 @@
 namespace holdfast::node {
 
 /// The Unix time that a member uses: its own clock while most voters agree with it, and otherwise the last
-/// agreed time, advanced by the monotonic clock. Ref: docs/internals/decisions/0004-time-in-the-log.md
+/// agreed time, advanced by the monotonic clock. Ref: docs/internals/design.md#time
 class WallClock {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);

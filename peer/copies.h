@@ -6,7 +6,7 @@
 #include "peer/handshake.h"
 
 /// The rules for two processes that claim to be the same member. Pure.
-/// Ref: docs/internals/decisions/0068-copies.md
+/// Ref: docs/internals/design.md#copies
 namespace holdfast::peer {
 
 /// Returns: the run of the process that sent the Hello, or zero if its version does not send runs.

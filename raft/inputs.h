@@ -10,7 +10,7 @@
 #include "raft/peer_info.h"
 #include "raft/types.h"
 
-/// What happens to a member. docs/internals/raft.md tells when a driver gives which.
+/// What happens to a member. docs/internals/raft.md has the rules for a driver.
 namespace holdfast::raft {
 
 /// Time has passed; expected at Core::deadline() or soon after.

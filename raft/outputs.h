@@ -9,7 +9,7 @@
 #include "raft/messages.h"
 #include "raft/types.h"
 
-/// What is to be done. docs/internals/raft.md tells what a driver does with which.
+/// What is to be done. docs/internals/raft.md has the rules for a driver.
 namespace holdfast::raft {
 
 /// To be made durable, in the order of `sequence`; entries replace whatever the stored log has from the first

@@ -64,7 +64,7 @@ struct Done {
 }
 
 struct EndReason {
-  # Why a lock, an instance or a lease has ended. A reason changes only what is reported. See docs/guides/events.md.
+  # Why a lock, an instance or a lease has ended. A reason changes only what is reported. See docs/operating/runbook.md#events.
 
   kind @0 :Kind;                    # The kind of reason.
   text @1 :Text;                    # Details for people, such as an exit status. The cluster keeps the first 200 bytes.
@@ -85,7 +85,7 @@ struct Position {
   clusterId @0 :UInt64;             # The ID of the cluster. 0 accepts any cluster.
   revision @1 :UInt64;              # The newest revision that the client has seen.
   epoch @2 :UInt64;
-  # The epoch in which that revision was created (see docs/reference/glossary.md). 0 means unknown, and is not compared.
+  # The epoch in which that revision was created (see docs/start/concepts.md). 0 means unknown, and is not compared.
 }
 
 struct Page {
@@ -316,7 +316,7 @@ interface Config {
 
   setRule @10 (call :Call, rule :Rule) -> (outcome :Outcome(Done));
   # Creates or replaces the rule of a range of keys. Every later write must satisfy the rule, but existing values are not
-  # checked. It requires feature level 12. See docs/reference/rules.md.
+  # checked. It requires feature level 12. See docs/guides/keys.md#validation-rules.
   # - rule: Required. The rule and its range.
 
   removeRule @11 (call :Call, range :Range0) -> (outcome :Outcome(Done));
@@ -1185,7 +1185,7 @@ interface Locks {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Cluster {
-  # The status of the cluster, membership changes and backups. See docs/operating/runbook.md.
+  # The status of the cluster, membership changes and backups. See docs/operating/deploying.md.
 
   self @0 () -> (member :MemberStatus);
   # Returns the status of this member. It needs no quorum.
@@ -1261,7 +1261,7 @@ interface Cluster {
   # - limit: The length of each list, at most 500. 0 selects 20.
 
   setQuota @15 (call :Call, name :Text, scopes :List(Scope), bytes :UInt64, warn :Bool) -> (outcome :Outcome(Done));
-  # Creates or replaces a memory quota. It requires feature level 12. See docs/operating/sharing.md.
+  # Creates or replaces a memory quota. It requires feature level 12. See docs/operating/monitoring.md#sharing-a-cluster.
   # - name: Required. The name of the quota.
   # - scopes: Required. The names that are charged to the quota, at most 16 ranges. Scopes must not overlap.
   # - bytes: Required. The memory that these names may use.
@@ -1749,7 +1749,7 @@ interface Auth {
 # ---------------------------------------------------------------------------------------------------------------
 
 interface Events {
-  # One timeline of instances, locks, keys and members. See docs/guides/events.md.
+  # One timeline of instances, locks, keys and members. See docs/operating/runbook.md#events.
 
   list @0 (call :Call, filter :Filter, after :Text, serializable :Bool, page :Page) -> (outcome :Outcome(EventList));
   # Lists events, newest first. The response is always a page, and omits the events that the caller may not read.

@@ -54,7 +54,7 @@ struct Hello {
   dataId @6 :Text;                 # the UUID of the sender's data directory: 32 hexadecimal digits
   membershipIndex @7 :UInt64;      # of the log entry that the sender's membership comes from
   peerAddress @8 :Text;            # where other members reach the sender
-  featureLevel @9 :UInt16 = 1;     # the highest that the cluster may have for the sender: docs/internals/decisions/0022-feature-levels.md
+  featureLevel @9 :UInt16 = 1;     # the highest that the cluster may have for the sender: docs/internals/design.md#feature-levels
   founding @10 :Founding;
   recordedDataId @11 :Text;        # what the sender's membership has as the receiver's data id; empty: nothing
   recordedRun @12 :UInt64;         # and as its newest start

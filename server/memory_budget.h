@@ -10,7 +10,7 @@
 #include "node/node.h"
 
 /// Finds the member's memory limit, and divides it between the state and the buffers.
-/// Ref: docs/internals/decisions/0062-memory-quota.md
+/// Ref: docs/internals/design.md#memory
 namespace holdfast::server {
 
 /// In bytes. Zero: no limit.

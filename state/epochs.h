@@ -16,7 +16,7 @@ namespace holdfast::state {
 ///
 ///     epochs_:   1 -> 8c01..   40 -> 51f3..   97 -> e2aa..        at(60) = 51f3..
 ///
-/// docs/internals/decisions/0050-epochs.md
+/// docs/internals/design.md#epochs
 class Epochs {
  public:
   using Table = std::map<Revision, std::uint64_t, std::less<>>;

@@ -10,7 +10,7 @@
 /// Every entry names the level that a member needs to understand it (its format version). The cluster has a
 /// level of its own, which is replicated state: the leader raises it, through the log, once every member has
 /// announced that it supports more. Nothing above it is proposed, and should it be proposed all the same,
-/// every machine refuses it alike. It never goes down. docs/internals/decisions/0022-feature-levels.md
+/// every machine refuses it alike. It never goes down. docs/internals/design.md#feature-levels
 namespace holdfast::state {
 
 /// DO NOT CHANGE OR REUSE THE NUMBERS.

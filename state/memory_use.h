@@ -11,7 +11,7 @@ namespace holdfast::state {
 ///
 /// The estimate of an item covers its row and its index entries. It is also at least half of the memory that
 /// the item needs while it is being deleted, because the quota reserves twice the state's size.
-/// Ref: docs/internals/decisions/0062-memory-quota.md
+/// Ref: docs/internals/design.md#memory
 struct MemoryUse {
   std::uint64_t keys = 0;
   std::uint64_t history = 0;  ///< freed by compaction: rows of deleted keys, and the index of past changes

@@ -11,7 +11,7 @@
 #include "holdfast/types.h"
 
 /// The data that a source needs from the cluster, and the fields that it provides:
-/// docs/reference/templates.md.
+/// docs/guides/templates.md.
 namespace holdfast::cli {
 
 /// One thing to read from the cluster and to watch.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This file implements the policy of docs/internals/client-routing.md.
+// This file implements the policy of docs/internals/client-protocol.md#routing.
 const (
 	minExclusion = 5 * time.Second
 	maxExclusion = 80 * time.Second

@@ -26,7 +26,7 @@ type TransportOptions struct {
 
 // A Transport is an http.RoundTripper that calls services by name. It sends a request for the host
 // NAME.service.holdfast to the address and port of an instance of the service NAME, and any other request to
-// its own host. The file docs/internals/client-routing.md specifies the exclusion of instances and the retries.
+// its own host. The file docs/internals/client-protocol.md#routing specifies the exclusion of instances and the retries.
 //
 // The transport sets no time limit for a response, so a caller needs http.Client.Timeout or a deadline to
 // detect a hung instance. A request that may have reached an instance is repeated only if its method is GET,

@@ -84,7 +84,7 @@ Result<void> run_reported(Lock& lock, const Work& work, const std::stop_token& s
   }
 }
 
-/// One call of lead(). Ref: docs/internals/client-recipes.md. Thread: the caller's.
+/// One call of lead(). Ref: docs/internals/client-protocol.md#recipes. Thread: the caller's.
 class LeadLoop {
  public:
   using Campaign = std::function<Result<Leadership>(sdk::LockWish)>;

@@ -12,7 +12,8 @@
 
 namespace holdfast::sdk {
 
-/// Picks instances, and excludes an instance after a failed call: docs/internals/client-routing.md. Pure.
+/// Picks instances, and excludes an instance after a failed call: docs/internals/client-protocol.md#routing.
+/// Pure.
 ///
 /// An instance of weight w is due every 1/w rounds, and the one that is due first is picked: O(log n). Each
 /// begins at a random point of its stride, so that callers who start together do not all call the same one.

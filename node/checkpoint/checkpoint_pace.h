@@ -16,7 +16,7 @@
 ///
 /// What a checkpoint costs is mostly the pages that it changes, and in a large state every change is on a
 /// page of its own, until there are many of them. (The configuration does not count: its rows may lag behind
-/// the checkpoint, docs/internals/decisions/0035-rows-that-lag.md.) So a checkpoint of a large state waits,
+/// the checkpoint, docs/internals/design.md#lagging-rows.) So a checkpoint of a large state waits,
 /// while changes go on coming, until they are in proportion to it: to replay them after a crash then takes
 /// less than to load the state, and a page carries several of them. A longer interval for every state would
 /// only lengthen the log of those that are small.
@@ -75,7 +75,7 @@ class CheckpointPace {
 /// Spreads the free part of `window_bytes` over the time that a checkpoint takes. A writer that is faster
 /// than the checkpoints thus slows down gradually, and never has to stop until a checkpoint ends.
 /// `unsaved_bytes`: the memory of the writes that no durable checkpoint contains.
-/// Ref: docs/internals/decisions/0071-write-pacing.md
+/// Ref: docs/internals/design.md#pacing
 WritePace write_pace(std::size_t unsaved_bytes, std::size_t window_bytes, Duration checkpoint_time);
 
 /// How much of the log stays below the newest durable image. What another member lacks is kept for it, so

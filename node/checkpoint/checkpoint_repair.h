@@ -24,7 +24,7 @@
 ///
 /// The member keeps its log, term and vote, and continues to store entries. Both sides repeat their messages,
 /// and give up when the other side is silent.
-/// Ref: docs/internals/decisions/0072-checkpoint-repair.md
+/// Ref: docs/internals/design.md#repair
 namespace holdfast::node {
 
 /// The damaged member's side.

@@ -12,7 +12,7 @@ namespace {
 
 // The numbers of a cluster that is founded with a backup go on from the time, in 2^20 parts of a second:
 // above those of every cluster that was founded with the same one before. Ref:
-// docs/internals/decisions/0053-restoring.md
+// docs/internals/design.md#restore
 constexpr unsigned kSecondBits = 20;
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace holdfast::node {
 ///
 /// The applied state lacks the commands that are still undecided. If such a command could change the verdict,
 /// the write fails with kUnavailable, and the call layer retries it.
-/// Ref: docs/internals/decisions/0074-rules.md
+/// Ref: docs/internals/design.md#rules
 class RuleGuard {
  public:
   /// Marks the command as undecided while it exists. Owner: the command's proposal.

@@ -15,7 +15,7 @@
 ///
 /// Each sequence ends with a command that a cluster applies once and that cannot be undone. The replicated
 /// state therefore shows whether the setup is complete, and any leader can continue an interrupted setup.
-/// Ref: docs/internals/decisions/0069-initial-users.md
+/// Ref: docs/internals/design.md#initial-users
 namespace holdfast::node {
 
 /// Whether the cluster was bootstrapped empty and has not reached the feature level of a release yet.

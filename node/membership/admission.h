@@ -16,7 +16,7 @@
 ///      |                                                 not list it       v   | it sets its data aside
 ///      `--the leader admits it--> written                                 removed
 ///
-/// Ref: docs/internals/decisions/0065-automatic-membership.md
+/// Ref: docs/internals/design.md#auto-membership
 namespace holdfast::node {
 
 struct KeepWaiting {

@@ -24,7 +24,7 @@ namespace holdfast::node {
 ///
 /// From the warning on, an account with many leases or logins gets no further ones.
 ///
-/// Ref: docs/internals/decisions/0062-memory-quota.md
+/// Ref: docs/internals/design.md#memory
 class MemoryQuota {
  public:
   MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, LogSink& logging);

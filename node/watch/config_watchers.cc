@@ -34,7 +34,7 @@ bool lacks_previous(const ConfigWatchOptions& wanted, const config::Change& chan
 }
 
 /// A cluster that was founded with a backup goes on so far above it, in an epoch of its own. What was seen in
-/// between was another cluster's. Ref: docs/internals/decisions/0053-restoring.md
+/// between was another cluster's. Ref: docs/internals/design.md#restore
 bool may_be_another_clusters(Revision seen, const state::Machine& machine) {
   constexpr std::uint64_t kFarAbove = std::uint64_t{1} << 32;
   const state::Epochs& epochs = machine.epochs();

@@ -14,7 +14,7 @@
 #include "registry/instance.h"
 
 /// The catalog: nodes, their services and checks, and sessions, as Consul's API defines them.
-/// See docs/internals/decisions/0063-catalog.md.
+/// See docs/internals/design.md#catalog.
 namespace holdfast::catalog {
 
 using registry::Health;

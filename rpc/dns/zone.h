@@ -45,7 +45,7 @@ struct Resolution {
   Services services = {};  ///< those of the subject's readings that exist
 };
 
-/// The names of the domain, and their records: docs/reference/dns.md. Pure.
+/// The names of the domain, and their records: docs/guides/dns-and-prometheus.md. Pure.
 class Zone {
  public:
   /// As text, so that the longest name that is made here fits.

@@ -17,7 +17,7 @@ struct Identity;
 class OtherMembers;
 class ParkedCalls;
 
-/// Where a watch stood, which may want to go on here. docs/internals/decisions/0050-epochs.md
+/// Where a watch stood, which may want to go on here. docs/internals/design.md#epochs
 struct Position {
   ClusterId cluster;
   Revision revision;

@@ -19,7 +19,7 @@ namespace {
 
 using Members = std::vector<ClusterMember>;
 
-// In the data directory: docs/reference/discovery.md. DO NOT CHANGE.
+// In the data directory: docs/operating/deploying.md#bootstrap-by-discovery. DO NOT CHANGE.
 constexpr const char* kRegistrationIdFile = "discovery-id";
 constexpr milliseconds kServicePollInterval{250};
 constexpr milliseconds kSrvPollInterval{1000};

@@ -19,7 +19,7 @@ struct DiscoveryRegistration {
 
 /// The value that the discovery service stores for a token. Members change it only by compare-and-swap, and
 /// never change a complete record, so all members that bootstrap with a token use the same list.
-/// Format: docs/reference/discovery.md
+/// Format: docs/operating/deploying.md#bootstrap-by-discovery
 struct DiscoveryRecord {
   std::string token;
   std::size_t size = 0;

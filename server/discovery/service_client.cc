@@ -13,7 +13,8 @@
 namespace holdfast::server {
 namespace {
 
-// docs/reference/discovery.md. DO NOT CHANGE: members of different versions must find the same key.
+// docs/operating/deploying.md#bootstrap-by-discovery. DO NOT CHANGE: members of different versions must find
+// the same key.
 constexpr const char* kDiscoveryKeyPrefix = "/holdfast/discovery/";
 constexpr milliseconds kServiceTimeout{5000};
 

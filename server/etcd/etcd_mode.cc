@@ -42,7 +42,7 @@ std::string mode_help() {
          help_paragraph(
              "The options in \"holdfastd --help\" and their HOLDFAST_* variables also work, except "
              "for those that etcd's flags replace: addresses, TLS and the initial members. The "
-             "manual lists all flags in docs/compatibility/etcd-flags.md.");
+             "manual lists all flags in docs/compatibility/etcd-migration.md#etcds-flags.");
 }
 
 /// Returns: "data-dir" for "ETCD_DATA_DIR" and "ETCD_", and an empty string for another prefix.

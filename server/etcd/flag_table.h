@@ -7,7 +7,8 @@
 
 #include "server/options/options.h"
 
-/// Runs a member with etcd's flags, variables and configuration file. Ref: docs/compatibility/etcd-flags.md
+/// Runs a member with etcd's flags, variables and configuration file. Ref:
+/// docs/compatibility/etcd-migration.md#etcds-flags
 namespace holdfast::server::etcd_mode {
 
 /// A flag of etcd 3.4 to 3.7, and how Holdfast treats it.

@@ -25,7 +25,7 @@ using ReadExtent = std::function<Result<std::string>(Extent)>;
 tl::unexpected<Error> damaged_snapshot(const std::string& reason);
 
 /// Reads a little-endian database of bbolt, etcd's storage engine.
-/// Ref: docs/internals/decisions/0076-importing-etcd.md
+/// Ref: docs/internals/design.md#etcd-import
 class BoltReader {
  public:
   /// The views are valid during the visit.

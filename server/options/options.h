@@ -82,7 +82,7 @@ struct DiscoveryOptions {
   bool is_enabled() const { return !endpoints.empty() || !srv_domain.empty(); }
 };
 
-/// docs/operating/automatic-membership.md
+/// docs/operating/deploying.md#automatic-membership
 struct AutomaticOptions {
   std::string address = {};  ///< the pattern of the peer addresses; empty: the mode is off
   std::filesystem::path count_file = {};

@@ -7,7 +7,7 @@
 #include "storage/identity.h"
 
 /// The file that marks a data directory as a proven copy. It keeps the copy from taking the place of the
-/// original while the original restarts. Ref: docs/internals/decisions/0068-copies.md
+/// original while the original restarts. Ref: docs/internals/design.md#copies
 namespace holdfast::server {
 
 /// Durable when it returns. Errors: kStorage.

@@ -12,7 +12,7 @@
 #include "storage/identity.h"
 
 /// How a new member comes into a running cluster: it asks any of its members who takes part, finds itself
-/// among them, and begins with an empty log, which the leader fills. Ref: docs/internals/decisions/0020
+/// among them, and begins with an empty log, which the leader fills. Ref: docs/internals/design.md#membership
 namespace holdfast::server {
 
 /// A cluster as one of its members described it.

@@ -21,7 +21,7 @@ constexpr unsigned kRevisionBits = 16;
 constexpr unsigned kFloorBits = 20;
 
 /// Both terms grow with the clock, so two restores of one backup never start at the same revision.
-/// Ref: docs/internals/decisions/0053-restoring.md
+/// Ref: docs/internals/design.md#restore
 std::uint64_t short_revision(std::uint64_t revision, std::uint64_t backup_made, std::uint64_t floor) {
   const auto since = [now = floor >> (kFloorBits - kRevisionBits)](std::uint64_t unix_seconds) {
     return now - std::min(now, unix_seconds << kRevisionBits);

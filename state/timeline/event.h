@@ -8,7 +8,7 @@
 #include "base/time.h"
 
 /// What has happened to instances, locks and members, for people. schema/api.capnp describes the values.
-/// See docs/internals/decisions/0066-timeline.md.
+/// See docs/internals/design.md#timeline.
 namespace holdfast::timeline {
 
 /// Stored and sent: DO NOT CHANGE THE NUMBERS.

@@ -8,7 +8,7 @@
 
 namespace holdfast::chaos {
 
-/// What can be done to a cluster. docs/internals/testing.md says what each is.
+/// What can be done to a cluster.
 enum class FaultKind {
   kKillLeader,
   kKillFollower,

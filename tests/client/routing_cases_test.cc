@@ -1,4 +1,4 @@
-// Runs the cases of docs/internals/client-routing.md. tests/sdk/README.md describes their format.
+// Runs the cases of docs/internals/client-protocol.md#routing. tests/sdk/README.md describes their format.
 #include <algorithm>
 #include <fstream>
 #include <nlohmann/json.hpp>

@@ -61,7 +61,7 @@ test("a limit that is close is a warning, and does not prevent a transfer", asyn
   await verdict(page, "needs attention");
   const health = page.getByRole("region", { name: "Health" });
   await health.getByText("Failure tolerance: 1").waitFor();
-  assert.equal(await health.getByText("operating/sharing.md").count(), conditions.length);
+  assert.equal(await health.getByText("operating/monitoring.md, “Sharing a cluster”").count(), conditions.length);
   assert.equal(await health.locator('a[href="#/clients"]').count(), withLink.length);
   assert.equal(await page.getByRole("table").locator(".badge.tone-warn").count(), 2 * conditions.length);
   assert.ok(await page.getByRole("button", { name: "Transfer leadership" }).isEnabled());

@@ -2,7 +2,7 @@
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
 
-/// A leader's own mark on the history, in front of all that it adds. docs/internals/decisions/0050-epochs.md
+/// A leader's own mark on the history, in front of all that it adds. docs/internals/design.md#epochs
 namespace holdfast::node {
 namespace {
 

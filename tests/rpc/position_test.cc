@@ -1,6 +1,6 @@
 #include "tests/rpc/calls.h"
 
-/// Watches that go on at another member, or at what seems to be one. docs/internals/decisions/0050-epochs.md
+/// Watches that go on at another member, or at what seems to be one. docs/internals/design.md#epochs
 namespace holdfast::test {
 namespace {
 

@@ -1,4 +1,4 @@
-"""The recipes of docs/internals/client-recipes.md, apart from the cache files."""
+"""The recipes of docs/internals/client-protocol.md#recipes, apart from the cache files."""
 import time
 
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, encoded, throughout, until

@@ -6,7 +6,7 @@
 namespace holdfast::client {
 
 /// Why a lock is released or an instance is deregistered. A reason changes only what the cluster reports. See
-/// docs/guides/events.md.
+/// docs/operating/runbook.md#events.
 struct EndReason {
   enum class Kind : std::uint8_t {
     kFinished,  ///< also for a requested stop

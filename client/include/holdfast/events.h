@@ -8,7 +8,7 @@
 
 #include "holdfast/types.h"
 
-/// The timeline of instances, locks, keys and members. See docs/guides/events.md.
+/// The timeline of instances, locks, keys and members. See docs/operating/runbook.md#events.
 namespace holdfast::client {
 
 /// A newer member can return enum values that are not listed here.

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-/// The rules with which the server rejects bad values and deletes. See docs/reference/rules.md.
+/// The rules with which the server rejects bad values and deletes. See docs/guides/keys.md#validation-rules.
 namespace holdfast::client {
 
 /// A restriction on the writes of the keys from `begin` to `end`.

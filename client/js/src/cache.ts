@@ -1,4 +1,4 @@
-// Ref: docs/internals/client-recipes.md, "Cache files".
+// Ref: docs/internals/client-protocol.md, "Cache files".
 import { resolve } from "node:path";
 
 import { type Contents, deleteCacheFile, readCacheFile, writeCacheFile } from "./cachefile.js";

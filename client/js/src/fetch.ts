@@ -1,4 +1,4 @@
-// A fetch() that calls services by name. Ref: docs/internals/client-routing.md.
+// A fetch() that calls services by name. Ref: docs/internals/client-protocol.md#routing.
 //
 // The global fetch() cannot set the Host header or the TLS name without the package undici. Requests for
 // services therefore use node:http, and this module follows redirects as the Fetch Standard specifies.

@@ -1,4 +1,4 @@
-// One attempt of a call by name. Ref: docs/internals/client-routing.md, "Excluding an instance".
+// One attempt of a call by name. Ref: docs/internals/client-protocol.md, "Excluding an instance".
 import * as http from "node:http";
 import * as https from "node:https";
 import { isIP } from "node:net";

@@ -1,4 +1,4 @@
-// Ref: docs/internals/client-recipes.md, "Listeners".
+// Ref: docs/internals/client-protocol.md, "Listeners".
 import { messageOf } from "./errors.js";
 import { nextTurn } from "./time.js";
 

@@ -1,4 +1,4 @@
-// Ref: docs/internals/client-routing.md.
+// Ref: docs/internals/client-protocol.md#routing.
 import { now } from "./time.js";
 
 const FIRST_EXCLUSION_MS = 5000;

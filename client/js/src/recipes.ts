@@ -1,4 +1,4 @@
-// The recipes that combine several calls. Ref: docs/internals/client-recipes.md.
+// The recipes that combine several calls. Ref: docs/internals/client-protocol.md#recipes.
 import { acquire, campaignChecks, type CampaignOptions, lockChecks, type LockOptions } from "./acquire.js";
 import type { Core } from "./core.js";
 import type { Leadership } from "./election.js";

@@ -1,4 +1,4 @@
-// Ref: docs/internals/client-recipes.md, "Validated settings".
+// Ref: docs/internals/client-protocol.md, "Validated settings".
 import { Cache } from "./cache.js";
 import type { Core } from "./core.js";
 import { Entries } from "./entries.js";

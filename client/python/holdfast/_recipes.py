@@ -1,4 +1,4 @@
-"""The decisions of `lead` and `run_once`, which both front ends share (docs/internals/client-recipes.md)."""
+"""The decisions of `lead` and `run_once`, which both front ends share (docs/internals/client-protocol.md#recipes)."""
 from __future__ import annotations
 
 import threading

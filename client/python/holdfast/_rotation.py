@@ -1,4 +1,4 @@
-"""Picks instances, excludes failing instances, and limits retries (docs/internals/client-routing.md)."""
+"""Picks instances, excludes failing instances, and limits retries (docs/internals/client-protocol.md#routing)."""
 from __future__ import annotations
 
 import bisect

@@ -1,6 +1,6 @@
 """The rules that the transports for httpx and requests share: service hosts, their resolvers, and attempts.
 
-docs/internals/client-routing.md specifies the rules.
+docs/internals/client-protocol.md#routing specifies the rules.
 """
 from __future__ import annotations
 

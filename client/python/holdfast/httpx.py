@@ -2,7 +2,7 @@
 
     httpx.Client(mounts={holdfast.httpx.SERVICES: holdfast.httpx.Transport(client)})
 
-docs/internals/client-routing.md has the rules for failures, retries and TLS. Other requests pass through unchanged.
+docs/internals/client-protocol.md#routing has the rules for failures, retries and TLS. Other requests pass through unchanged.
 """
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
     session.mount("http://", holdfast.requests.Adapter(client))
 
-docs/internals/client-routing.md has the rules for failures, retries and TLS. Other requests pass through unchanged.
+docs/internals/client-protocol.md#routing has the rules for failures, retries and TLS. Other requests pass through unchanged.
 """
 # The type stubs of requests are a separate package, which may be missing.
 # mypy: disable-error-code="import", allow-subclassing-any

@@ -20,10 +20,10 @@ export const NO_QUORUM: Advice = {
     "automatically when a majority is connected. Members cannot be removed or replaced until then. If the " +
     "other members are running, open their consoles, because they may have a quorum without this member.",
   commands: ["holdfast health"],
-  manual: "operating/runbook.md, “Recover from quorum loss”, if a majority is permanently lost",
+  manual: "operating/backups.md, “Recover from quorum loss”, if a majority is permanently lost",
 };
 
-const SHARING = "operating/sharing.md";
+const SHARING = "operating/monitoring.md, “Sharing a cluster”";
 
 /** Warnings about a limit that is close. A member with these conditions is healthy. */
 const BY_LIMIT: Record<string, Advice> = {
@@ -102,7 +102,7 @@ const BY_CONDITION: Record<string, Advice> = {
       "Check that the process is running and its ports are reachable, and read the log on its machine. " +
       "If the machine is permanently lost, replace the member.",
     commands: [SHOW_LOG],
-    manual: "operating/runbook.md, “Replace a machine”",
+    manual: "operating/deploying.md, “Replace a machine”",
   },
   no_leader: {
     title: "No leader",
@@ -173,7 +173,7 @@ const BY_CONDITION: Record<string, Advice> = {
   older_copy: {
     title: "Restored from an older copy",
     action: "The member does not vote until it has caught up. If its newer disk still exists, use that disk.",
-    manual: "operating/runbook.md, “Recover from a rolled-back disk”",
+    manual: "operating/backups.md, “Recover from a rolled-back disk”",
   },
   waits_for_founders: {
     title: "Waiting for initial members",
@@ -187,7 +187,7 @@ const BY_CONDITION: Record<string, Advice> = {
     title: "Not joined yet",
     action: "Check that the member was added, and that the other members can reach its peer address.",
     commands: ["holdfast member list"],
-    manual: "operating/runbook.md, “Replace a machine”",
+    manual: "operating/deploying.md, “Replace a machine”",
   },
   not_a_member: {
     title: "Not in the membership",
@@ -206,7 +206,7 @@ const BY_CONDITION: Record<string, Advice> = {
   stopping: {
     title: "Shutting down",
     action: "Wait until the member is healthy again before you stop another member.",
-    manual: "operating/runbook.md, “Restart a member”",
+    manual: "operating/deploying.md, “Restart a member”",
   },
 };
 

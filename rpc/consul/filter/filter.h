@@ -35,7 +35,7 @@ struct FilterSubject {
   std::span<const catalog::Shared<catalog::Check>> service_checks = {};  ///< only for kHealthEntry
 };
 
-/// The value of `?filter=`. See docs/compatibility/consul-filters.md.
+/// The value of `?filter=`. See docs/compatibility/consul.md#filters.
 /// A filter that is default-constructed or parsed from "" matches everything.
 class Filter {
  public:

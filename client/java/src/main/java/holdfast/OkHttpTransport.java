@@ -14,7 +14,7 @@ import okhttp3.OkHttpClient;
 
 /**
  * Lets OkHttp call services by name, such as {@code http://pay.service.holdfast/charge}. Other requests pass
- * through. See docs/internals/client-routing.md. The application must provide OkHttp 3.13 or later.
+ * through. See docs/internals/client-protocol.md#routing. The application must provide OkHttp 3.13 or later.
  *
  * <p>Each method that sets an option returns a changed copy.
  */

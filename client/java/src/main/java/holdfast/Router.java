@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** The instances of a resolver, with the routing policy of docs/internals/client-routing.md. */
+/** The instances of a resolver, with the routing policy of docs/internals/client-protocol.md#routing. */
 final class Router {
     private static final long FIRST_MILLIS = 5000;
     private static final long LONGEST_MILLIS = 80_000;
