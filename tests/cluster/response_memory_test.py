@@ -15,12 +15,12 @@ import unittest
 import background
 import bulk
 from cluster import BIN, PATIENCE, Cluster, eventually
+from http2_frames import DATA, WINDOW_UPDATE, frame
 from memory_test import Limited, needs_prlimit
-from stalled_clients import DATA, MIB, connect, frame, http1_request, http2_request, metric, stalled, start_http2
+from stalled_clients import MIB, connect, http1_request, http2_request, metric, stalled, start_http2
 
 load_tests = background.load_tests
 
-WINDOW_UPDATE = 8
 WATCHERS = 1500
 
 

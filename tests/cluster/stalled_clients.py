@@ -6,10 +6,9 @@ import ssl
 import struct
 
 from cluster import PATIENCE, eventually
+from http2_frames import PREFACE, SETTINGS, frame, request_frames
 
 MIB = 1 << 20
-DATA, HEADERS, SETTINGS = 0, 1, 4
-END_STREAM, END_HEADERS = 1, 4
 
 
 def connect(cluster):
@@ -29,21 +28,14 @@ def metric(cluster, name, kind):
             return float(re.search(rf'(?m)^holdfast_client_{name}{{kind="{kind}"}} (\S+)', page.read())[1])
 
 
-def frame(kind, flags, stream, payload=b""):
-    return struct.pack(">I", len(payload))[1:] + struct.pack(">BBI", kind, flags, stream) + payload
-
-
 def start_http2(link):
-    link.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0))
+    link.sendall(PREFACE + frame(SETTINGS, 0, 0))
     link.recv(1 << 16)
     link.sendall(frame(SETTINGS, 1, 0))
 
 
 def http2_request(stream, path, body, content_type="application/json", ends=False):
-    fields = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "127.0.0.1", "content-type": content_type}
-    block = b"".join(b"\0" + bytes([len(name)]) + name.encode() + bytes([len(value)]) + value.encode() for name, value in fields.items())
-    data = b"".join(frame(DATA, 0, stream, body[at:at + 16384]) for at in range(0, len(body), 16384))
-    return frame(HEADERS, END_HEADERS, stream, block) + data + (frame(DATA, END_STREAM, stream) if ends else b"")
+    return request_frames(stream, "POST", path, [("content-type", content_type)], body, ends)
 
 
 def http1_request(path, body, length=None):

@@ -9,7 +9,8 @@ import unittest
 import background
 import bulk
 from cluster import FIXED_LEADER, PATIENCE, STABLE_LEADER, Cluster, has_sanitizer
-from stalled_clients import DATA, MIB, connect, http2_request, start_http2
+from http2_frames import DATA
+from stalled_clients import MIB, connect, http2_request, start_http2
 from with_users import WithUsers, bearer, request
 
 load_tests = background.load_tests
