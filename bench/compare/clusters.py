@@ -4,13 +4,14 @@ import json
 import os
 import pathlib
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 import urllib.request
 from typing import Any, Optional
+
+from launcher import kill_servers, member_command, reserve_port, start_server
 
 START_SECONDS = 60.0
 STOP_SECONDS = 15.0
@@ -44,11 +45,7 @@ class Cluster:
         self.nodes = nodes
         self.directory = tempfile.TemporaryDirectory(prefix=f"compare-{self.name}-", dir=scratch)
         self.path = pathlib.Path(self.directory.name)
-        # Bound but not listening: nobody else is given these ports, and the servers can still listen on them.
-        self.reserved = [socket.socket() for _ in range(2 * nodes)]
-        for one in self.reserved:
-            one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            one.bind(("127.0.0.1", 0))
+        self.reserved = [reserve_port("127.0.0.1") for _ in range(2 * nodes)]
         addresses = [f"127.0.0.1:{one.getsockname()[1]}" for one in self.reserved]
         self.clients, self.peers = addresses[:nodes], addresses[nodes:]
         self.servers: list[subprocess.Popen[bytes]] = []
@@ -75,17 +72,14 @@ class Cluster:
 
     def __exit__(self, *_: object) -> None:
         # The data is discarded, and a graceful stop of etcd's leader waits several seconds for a successor.
-        for server in self.servers:
-            server.kill()
+        kill_servers(self.servers)
         self.stop()
         for one in self.reserved:
             one.close()
         self.directory.cleanup()
 
     def launch(self, node: int) -> "subprocess.Popen[bytes]":
-        with open(self.path / f"n{node}.log", "ab") as log:
-            return subprocess.Popen(self.command(node), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.path,
-                                    preexec_fn=die_with_parent)
+        return start_server(self.command(node), self.path / f"n{node}.log", "ab", cwd=self.path, preexec_fn=die_with_parent)
 
     def start(self) -> None:
         for node in range(self.nodes):
@@ -136,9 +130,8 @@ class Holdfast(Cluster):
 
     def command(self, node: int) -> list[str]:
         members = ",".join(f"n{other}={peer}" for other, peer in enumerate(self.peers))
-        return [str((self.server_dir or self.bin_dir) / "holdfastd"), "--name", f"n{node}", "--data-dir", str(self.path / f"n{node}"),
-                "--listen", self.clients[node], "--peer-listen", self.peers[node], "--cluster", members,
-                "--cluster-token", self.path.name]
+        return member_command(self.server_dir or self.bin_dir, self.path, f"n{node}", self.clients[node], self.peers[node],
+                              "--cluster", members, "--cluster-token", self.path.name)
 
     def leader(self) -> Optional[str]:
         words = [str(self.bin_dir / "holdfast"), *self.client_options(), "--endpoints", ",".join(self.clients), "--timeout", "2s",

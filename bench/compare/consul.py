@@ -7,7 +7,6 @@ import os
 import pathlib
 import resource
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
@@ -16,6 +15,7 @@ from typing import Optional
 
 from clusters import Cluster, Failed, Holdfast, exit_on_sigterm
 from consul_loads import PARTS, Connection, Sizes
+from launcher import reserve_port
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 SPARE_CONNECTIONS = 100
@@ -47,9 +47,7 @@ class Consul(Cluster):
         self.connections = connections
         self.gossip: list[str] = []
         for _ in range(self.nodes):
-            reserved = socket.socket()
-            reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            reserved.bind(("127.0.0.1", 0))
+            reserved = reserve_port("127.0.0.1")
             self.reserved.append(reserved)
             self.gossip.append(f"127.0.0.1:{reserved.getsockname()[1]}")
 

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import background
-from cluster import BIN, PATIENCE, Cluster, eventually, free_ports
+from cluster import PATIENCE, Cluster, eventually, free_ports
 from with_users import request
 
 load_tests = background.load_tests
@@ -38,13 +38,14 @@ class Automatic(Cluster):
             (self.dir / "new-count").write_text(f"{count}\n")
             (self.dir / "new-count").rename(self.dir / f"{name}.count")
 
+    def peer(self, name):
+        return f"127.0.0.1{name[1]}:{self.peer_port}"
+
     def server_words(self, name):
-        host = f"127.0.0.1{name[1]}"
-        return [str(word) for word in (
-            BIN / "holdfastd", "--name", name, "--data-dir", self.dir / name, "--listen", self.endpoint(name),
-            "--peer-listen", f"{host}:{self.peer_port}", "--pages-listen", f"{host}:{self.pages_port}",
+        return self.member_words(
+            name, "--pages-listen", f"127.0.0.1{name[1]}:{self.pages_port}",
             "--member-address", f"127.0.0.1{{n}}:{self.peer_port}", "--member-count-file", self.dir / f"{name}.count",
-            "--peer-secret-file", self.dir / "secret", *self.options)]
+            "--peer-secret-file", self.dir / "secret", *self.options)
 
     def page(self, name, path):
         link = http.client.HTTPConnection(f"127.0.0.1{name[1]}", self.pages_port, timeout=PATIENCE)

@@ -2,7 +2,7 @@
 import re
 import subprocess
 
-from cluster import BIN, Cluster, eventually, free_ports
+from cluster import BIN, Cluster, eventually, free_ports, start_server
 
 
 class Changing(Cluster):
@@ -16,19 +16,12 @@ class Changing(Cluster):
         self.names.append(name)
         self.client_ports[name], self.peer_ports[name] = free_ports(2)
 
-    def peer(self, name):
-        return f"127.0.0.1:{self.peer_ports[name]}"
-
     def joining_words(self, name, *more):
         asked = ",".join(self.endpoint(other) for other in self.names if other != name)
-        return [str(word) for word in (BIN / "holdfastd", "--name", name, "--data-dir", self.dir / name, "--listen",
-                                       self.endpoint(name), "--peer-listen", self.peer(name), "--join", asked,
-                                       *self.tls_words(name), *self.options, *more)]
+        return self.member_words(name, "--join", asked, *self.options, *more)
 
     def join(self, name, *more):
-        with open(self.log_path(name), "wb") as log:
-            self.servers[name] = subprocess.Popen(self.joining_words(name, *more), stdin=subprocess.DEVNULL, stdout=log,
-                                                  stderr=log)
+        self.servers[name] = start_server(self.joining_words(name, *more), self.log_path(name), "wb")
 
     def server_words(self, name):
         if name not in self.founders:

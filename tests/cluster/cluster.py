@@ -11,10 +11,13 @@ import pathlib
 import select
 import shutil
 import signal
-import socket
 import subprocess
+import sys
 import tempfile
 import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))
+from bench.compare.launcher import kill_servers, member_command, reserve_port, start_server  # noqa: E402
 
 BIN = pathlib.Path(os.environ["HOLDFAST_BIN"])
 # A machine that builds beside the test is slow, and a test that fails because of that says nothing.
@@ -56,10 +59,7 @@ def eventually(condition, what, limit=PATIENCE):
 def free_ports(count):
     """Ports that nobody else is given while this process lives, neither listeners nor outgoing connections: each is kept by a
     socket that does not listen, and a server may listen there all the same."""
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        one.bind(("", 0))  # Reserves the port on 127.0.0.2 and the other loopback addresses too.
+    sockets = [reserve_port("") for _ in range(count)]  # Reserves the port on 127.0.0.2 and the other loopback addresses too.
     KEPT.extend(sockets)
     return [one.getsockname()[1] for one in sockets]
 
@@ -191,12 +191,7 @@ class Cluster:
     def close(self):
         for process in self.background:
             process.close()
-        for server in self.servers.values():
-            if server.poll() is None:
-                server.send_signal(signal.SIGCONT)
-                server.kill()
-        for server in self.servers.values():
-            server.wait()
+        kill_servers(self.servers.values())
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def show_logs(self):
@@ -208,6 +203,9 @@ class Cluster:
 
     def endpoint(self, name):
         return f"127.0.0.1:{self.client_ports[name]}"
+
+    def peer(self, name):
+        return f"127.0.0.1:{self.peer_ports[name]}"
 
     @property
     def endpoints(self):
@@ -223,13 +221,13 @@ class Cluster:
     def tls_words(self, name):
         return ["--certs", self.certs(name), "--require-client-cert"] if self.tls else []
 
+    def member_words(self, name, *options):
+        return member_command(BIN, self.dir, name, self.endpoint(name), self.peer(name), *self.tls_words(name), *options)
+
     def server_words(self, name):
-        words = [BIN / "holdfastd", "--name", name, "--data-dir", self.dir / name, "--listen", self.endpoint(name),
-                 "--peer-listen", f"127.0.0.1:{self.peer_ports[name]}", *self.tls_words(name), *self.options]
-        if len(self.names) > 1:
-            members = ",".join(f"{other}=127.0.0.1:{self.peer_ports[other]}" for other in self.names)
-            words += ["--cluster", members, "--cluster-token", self.token]
-        return [str(word) for word in words]
+        members = ",".join(f"{other}={self.peer(other)}" for other in self.names)
+        bootstrap = ["--cluster", members, "--cluster-token", self.token] if len(self.names) > 1 else []
+        return self.member_words(name, *self.options, *bootstrap)
 
     def server_environment(self, name):
         return os.environ
@@ -248,9 +246,7 @@ class Cluster:
 
     def start(self, name):
         """Starts a member with the options it always has; its log begins anew."""
-        with open(self.log_path(name), "wb") as log:
-            self.servers[name] = subprocess.Popen(self.server_words(name), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                  env=self.server_environment(name))
+        self.servers[name] = start_server(self.server_words(name), self.log_path(name), "wb", env=self.server_environment(name))
 
     def await_ready(self, name):
         def ready():

@@ -5,7 +5,7 @@ import struct
 import threading
 import unittest
 
-from cluster import BIN, PATIENCE, Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually
 
 
 class Discovering(Cluster):
@@ -18,13 +18,8 @@ class Discovering(Cluster):
     def __enter__(self):
         return self
 
-    def peer(self, name):
-        return f"127.0.0.1:{self.peer_ports[name]}"
-
     def server_words(self, name):
-        words = [BIN / "holdfastd", "--name", name, "--data-dir", self.dir / name, "--listen", self.endpoint(name),
-                 "--peer-listen", self.peer(name), *self.options, *self.extra[name]]
-        return [str(word) for word in words]
+        return self.member_words(name, *self.options, *self.extra[name])
 
     def start(self, name, *extra):
         """`extra` overrides the common options for this start."""

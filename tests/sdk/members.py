@@ -46,10 +46,8 @@ class Members(WithUsers):
 
     def server_words(self, name):
         peers = ",".join(f"{other}={proxy.address}" for other, proxy in self.peer_proxies.items())
-        return [str(word) for word in (
-            BIN / "holdfastd", "--name", name, "--data-dir", self.dir / name, "--cluster", peers, "--cluster-token", self.token,
-            "--listen", self.endpoint(name), "--advertise", self.proxies[name].address, "--peer-listen", self.peer(name),
-            *self.tls_words(name), *self.options)]
+        return self.member_words(name, "--cluster", peers, "--cluster-token", self.token, "--advertise", self.proxies[name].address,
+                                 *self.options)
 
     def addresses(self, first="n1"):
         """The endpoints for an SDK."""
