@@ -1,15 +1,11 @@
 #pragma once
 
-#include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
 #include "base/endpoint.h"
-
-struct nghttp2_session;
+#include "bench/compare/http2_session.h"
 
 namespace holdfast::bench::etcd {
 
@@ -36,13 +32,11 @@ class Channel {
 
  private:
   struct Call;
-  struct Callbacks;
 
   const std::string authority_;
   const int socket_;
-  std::unordered_map<std::int32_t, Call> calls_;  // by HTTP/2 stream
   std::string outgoing_;
-  const std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> session_;
+  Http2Session<Call> session_;
 };
 
 }  // namespace holdfast::bench::etcd

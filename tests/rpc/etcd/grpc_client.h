@@ -4,18 +4,15 @@
 #include <kj/async.h>
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
 #include "base/callback.h"
 #include "base/time.h"
+#include "bench/compare/http2_session.h"
 #include "net/byte_stream.h"
 #include "rpc/etcd/status.h"
-
-struct nghttp2_session;
 
 namespace holdfast::test {
 
@@ -68,19 +65,16 @@ class GrpcClient final : private net::ByteStream::Handler {
 
  private:
   struct Call;
-  struct Callbacks;
 
   void received(std::string_view bytes) override;
   void fill(std::string& out) override;
   void ended(const std::optional<Error>& why) override;
   void lose();
-  void resume(Number call);
 
-  std::unordered_map<Number, Call> calls_;
   Number last_refused_ = 0;  // of calls that were never sent: below zero
   bool is_greeted_ = false;
   bool is_lost_ = false;
-  const std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> session_;
+  bench::Http2Session<Call> session_;
   net::ByteStream bytes_;
 };
 

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <nghttp2/nghttp2.h>
-
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -11,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "bench/compare/http2_session.h"
 #include "net/byte_stream.h"
 #include "tests/rpc/http/connections.h"
 
@@ -57,21 +56,14 @@ class Http2Client final : private net::ByteStream::Handler {
   bool is_over = false;
 
  private:
-  struct Body {
-    std::string text;
-    std::size_t sent = 0;  // bytes of it
-    bool is_last = false;
-  };
-  struct Callbacks;
+  struct Collector;
 
-  void set_window(std::int32_t window);
   void received(std::string_view bytes) override;
   void fill(std::string& out) override;
   void ended(const std::optional<Error>&) override { is_over = true; }
 
   Cluster& cluster_;
-  std::map<Number, Body> bodies_;
-  nghttp2_session* session_ = nullptr;
+  bench::Http2Session<Collector> session_;
   std::unique_ptr<net::ByteStream> stream_;
 };
 
