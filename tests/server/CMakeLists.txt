@@ -1,3 +1,3 @@
-holdfast_test(server REAL_TIME PRECOMPILED test_calls LINK holdfast_server holdfast_allocator)
+holdfast_test(server REAL_TIME PRECOMPILED test_calls SOURCES ../chaos/process.cc LINK holdfast_server holdfast_allocator)
 add_dependencies(test_server holdfastd)
 target_compile_definitions(test_server PRIVATE HOLDFASTD="$<TARGET_FILE:holdfastd>")

@@ -1,11 +1,10 @@
 #pragma once
 
-#include <sys/types.h>
-
 #include <string>
 #include <vector>
 
-#include "base/time.h"
+#include "tests/chaos/process.h"
+#include "tests/temporary_directory.h"
 
 namespace holdfast::test {
 
@@ -14,23 +13,20 @@ class Process {
  public:
   /// `arguments` without the program; its stderr and stdout are gathered.
   explicit Process(std::vector<std::string> arguments);
-  ~Process();
-  Process(const Process&) = delete;
-  Process& operator=(const Process&) = delete;
 
   /// Reads output until it contains `text`. Returns: false if it ended, or ten seconds passed, before.
   bool wait_for(const std::string& text);
-  void signal(int number);
+  void signal(int number) { process_.send(number); }
   /// Waits for its end, at most ten seconds. Returns: its exit status, or 128 and the number of the signal
   /// that ended it; -1 if it did not end.
   int wait();
   const std::string& output() const { return output_; }
 
  private:
-  bool read_some(milliseconds limit);
+  void read_output();
 
-  pid_t pid_ = -1;
-  int pipe_ = -1;
+  TemporaryDirectory directory_;
+  chaos::Process process_;
   std::string output_;
 };
 
