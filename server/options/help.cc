@@ -18,9 +18,8 @@ constexpr std::string_view kSummary =
 constexpr std::string_view kExamples =
     "  $ holdfastd\n"
     "  $ holdfastd --config /etc/holdfast.toml\n"
-    "  $ holdfastd --name n1 --listen h1:2379 --peer-listen h1:2380 \\\n"
-    "      --cluster n1=h1:2380,n2=h2:2380,n3=h3:2380\n"
-    "  $ holdfastd --name n4 --listen h4:2379 --peer-listen h4:2380 --join h1:2379\n"
+    "  $ holdfastd --name a --listen a:2379 --peer-listen a:2380 --cluster a=a:2380,b=b:2380,c=c:2380\n"
+    "  $ holdfastd --name d --listen d:2379 --peer-listen d:2380 --join a:2379\n"
     "  $ holdfastd etcd --config-file /etc/etcd/etcd.conf.yml\n";
 
 constexpr std::string_view kNotes[] = {
