@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
-/** Runs the application's work under a lock. docs/internals/client-protocol.md#recipes specifies the rules. */
+/** Runs the application's work under a lock. docs/internals/client-protocol.md specifies the rules. */
 final class LockRecipes {
     /** A leadership that has lasted this long resets the pause between campaigns. */
     private static final long STABLE_MILLIS = 5000;
