@@ -26,9 +26,9 @@ let browser;
 after(async () => (await browser)?.close());
 
 function launchBrowser() {
-  const candidates = process.env.PATH.split(delimiter).map((directory) => join(directory, "chromium"));
+  const candidates = process.env.PATH.split(delimiter).map((directory) => join(directory, "chromium-headless-shell"));
   const executablePath = candidates.find(existsSync);
-  assert.ok(executablePath, "chromium is not on PATH; run scripts/deps");
+  assert.ok(executablePath, "chromium-headless-shell is not on PATH; run scripts/deps --label console");
   const { chromium } = requirePackage("playwright-core");
   return chromium.launch({ executablePath, args: CHROMIUM_ARGS, timeout: 4 * TIMEOUT_MS });
 }
