@@ -55,8 +55,15 @@ endfunction()
 # Most tests spend their time waiting, so scripts/test gives ctest four slots per core. A test of real processes takes
 # one slot (ctest's PROCESSORS), and a test that computes takes more.
 
-# holdfast_compiler_tests(NAME...): tests that run a compiler. They would starve the servers of other tests, so they run
-# alone, and should use all cores.
+# holdfast_background_test(LABEL NAME COMMAND...): runs a compiler or an analyzer that starts no server. With a low priority,
+# it uses the CPU time that other tests leave idle, and cannot starve their servers.
+function(holdfast_background_test label name)
+  add_test(NAME ${name} COMMAND nice ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} COST 100 TIMEOUT 5000)
+endfunction()
+
+# holdfast_compiler_tests(NAME...): tests that run a complete build. They would starve the servers of other tests, so they
+# run alone, and should use all cores.
 function(holdfast_compiler_tests)
   set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON COST 1000 TIMEOUT 3000)
 endfunction()

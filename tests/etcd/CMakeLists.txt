@@ -28,7 +28,7 @@ holdfast_process_tests(etcd local_reads named_checks import websocket flags)
 holdfast_process_tests(etcd auth_etcdctl auth_gateway auth_clients auth_streams)
 # What they expect of Holdfast is true of etcd.
 holdfast_process_tests("etcd itself" python_client go_client kubernetes)
-set_tests_properties("etcd itself: python_client" "etcd itself: go_client" "etcd itself: kubernetes" PROPERTIES LABELS etcd ENVIRONMENT_MODIFICATION "AGAINST=set:etcd")
+set_tests_properties("etcd itself: python_client" "etcd itself: go_client" "etcd itself: kubernetes" PROPERTIES LABELS etcd_matrix ENVIRONMENT_MODIFICATION "AGAINST=set:etcd")
 set_property(TEST "etcd: kubernetes" "etcd itself: kubernetes" "etcd: load_balancer" "etcd: auth_streams" APPEND PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${messages}")
 
 # The seeds are fixed, so that the result of a commit does not depend on the date. compare.py accepts any --seed.
@@ -41,6 +41,11 @@ foreach(seed 1 2)
              COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --seed ${seed} --members ${members_${seed}} --through ${through}
                      --operations 5000 --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
                      --replay-file ${CMAKE_CURRENT_BINARY_DIR}/difference-${through}-${seed}.jsonl)
-    set_tests_properties(${name} PROPERTIES LABELS etcd TIMEOUT 900 PROCESSORS 2 COST 10)
+    # CI runs each seed and each route once.
+    set(label etcd_matrix)
+    if("${seed} ${through}" MATCHES "1 library|2 gateway")
+      set(label etcd)
+    endif()
+    set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 900 PROCESSORS 2 COST 10)
   endforeach()
 endforeach()

@@ -1,6 +1,5 @@
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(name "portability: the version-dependent sources compile with the libraries of Debian 13")
-  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${CMAKE_BINARY_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS portability SKIP_RETURN_CODE 77)
-  holdfast_compiler_tests(${name})
+  holdfast_background_test(portability ${name} ${CMAKE_CURRENT_SOURCE_DIR}/run ${CMAKE_BINARY_DIR})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
 endif()

@@ -1,10 +1,3 @@
-# holdfast_background_test(NAME COMMAND...): runs a compiler or an analyzer that starts no server. With a low priority, it
-# uses the CPU time that the scenarios leave idle, and cannot starve their servers.
-function(holdfast_background_test name)
-  add_test(NAME ${name} COMMAND nice ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS sdk COST 100 TIMEOUT 3000)
-endfunction()
-
 foreach(language python go cpp java js)
   add_subdirectory(${language})
 endforeach()

@@ -1,13 +1,9 @@
 # House rules that a machine can check.
-function(holdfast_style_test name)
-  add_test(NAME "style: ${name}" COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties("style: ${name}" PROPERTIES LABELS style TIMEOUT 300)
-endfunction()
 
 # A check that needs no build and takes seconds. CI runs these checks first.
 function(holdfast_lint_test name)
-  holdfast_style_test("${name}" ${ARGN})
-  set_tests_properties("style: ${name}" PROPERTIES LABELS "lint;style")
+  add_test(NAME "style: ${name}" COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties("style: ${name}" PROPERTIES LABELS "lint;style" TIMEOUT 300)
 endfunction()
 set(python ${Python3_EXECUTABLE} -B)
 
@@ -20,9 +16,8 @@ holdfast_lint_test(unchecked_files ${python} tests/style/unchecked.py)
 
 # These checks first download or compile their dependencies.
 set(npm_tools ${CMAKE_BINARY_DIR}/sdk/js/tools)
-holdfast_style_test(javascript nice ${python} tests/style/javascript.py ${npm_tools})
-holdfast_style_test(go_benchmarks_vet nice ${python} tests/style/check.py go_benchmarks_vet)
-set_tests_properties("style: javascript" "style: go_benchmarks_vet" PROPERTIES COST 100 TIMEOUT 3000)
+holdfast_background_test(style "style: javascript" ${python} tests/style/javascript.py ${npm_tools})
+holdfast_background_test(style "style: go_benchmarks_vet" ${python} tests/style/check.py go_benchmarks_vet)
 set_tests_properties("style: go_benchmarks_vet" PROPERTIES RESOURCE_LOCK go_cache)
 holdfast_process_tests(style chart)
 
@@ -32,6 +27,5 @@ set_property(TEST "style: unchecked" APPEND PROPERTY ENVIRONMENT HOLDFAST_NPM_DI
 
 # The result does not depend on the preset.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  holdfast_style_test("clang-tidy" ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
-  holdfast_compiler_tests("style: clang-tidy")
+  holdfast_background_test(style "style: clang-tidy" ${python} tests/style/clang_pass.py ${CMAKE_BINARY_DIR})
 endif()

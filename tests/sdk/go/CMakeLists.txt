@@ -1,7 +1,7 @@
 # The tests run the Go toolchain themselves, so that the build does not need Go.
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/check.sh)
 foreach(check build vet staticcheck)
-  holdfast_background_test("sdk go: ${check}" ${script} ${check})
+  holdfast_background_test(sdk "sdk go: ${check}" ${script} ${check})
 endforeach()
 foreach(check test grpc gofmt)
   add_test(NAME "sdk go: ${check}" COMMAND ${script} ${check})

@@ -1,6 +1,6 @@
 # The tests run Maven themselves, so that the build does not need a JDK.
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/check.sh)
-holdfast_background_test("sdk java: build" ${script} build)
+holdfast_background_test(sdk "sdk java: build" ${script} build)
 add_test(NAME "sdk java: test" COMMAND ${script} test)
 add_test(NAME "sdk java: checkstyle" COMMAND ${script} checkstyle)
 set_tests_properties("sdk java: build" "sdk java: test"

@@ -1,6 +1,6 @@
 set(build ${CMAKE_BINARY_DIR}/sdk/js)
 
-holdfast_background_test("sdk js only: build" ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
+holdfast_background_test(sdk "sdk js only: build" ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
 set_tests_properties("sdk js only: build" PROPERTIES FIXTURES_SETUP sdk_js)
 
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mjs)
