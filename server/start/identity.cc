@@ -73,6 +73,12 @@ Result<Endpoint> advertised_peer_address(const Options& options) {
 }
 
 Result<storage::Identity> found_identity(const Options& options, const std::string& backup) {
+  if (options.cluster.size() > raft::kMaxVoters) {
+    return fail(Errc::kInvalidArgument, "--cluster lists " + std::to_string(options.cluster.size()) +
+                                            " members, but a cluster has at most " +
+                                            std::to_string(raft::kMaxVoters) +
+                                            " voters; list fewer members, and add the others as learners");
+  }
   storage::Identity identity;
   identity.name = options.name.value_or(kDefaultName);
   std::vector<raft::Member> founders;

@@ -29,6 +29,15 @@ TEST_CASE("members that read the same list work out the same ids, in whatever or
   }
 }
 
+// Followers reject a membership with more voters as malformed, so the cluster could not commit a write.
+TEST_CASE("a cluster cannot be bootstrapped with more than seven members") {
+  const std::string seven = "n1=h:1,n2=h:2,n3=h:3,n4=h:4,n5=h:5,n6=h:6,n7=h:7";
+  CHECK(found_identity(member_of_three("n1", "T", seven)));
+  const auto eight = found_identity(member_of_three("n1", "T", seven + ",n8=h:8"));
+  REQUIRE_FALSE(eight);
+  CHECK_THAT(eight.error().message, Catch::Contains("at most 7 voters"));
+}
+
 TEST_CASE("another token, name or address is another cluster") {
   const auto cluster = [](const std::string& token, const std::string& members) {
     return found_identity(member_of_three("n1", token, members))->cluster;
