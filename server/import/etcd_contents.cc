@@ -25,7 +25,7 @@ constexpr std::size_t kMaxMemberBytes = 64 * limits::kKiB;
 constexpr std::size_t kMaxEtcdMembers = 1024;
 
 /// Keeps names from a file out of the way of terminals and log parsers.
-std::string printable(std::string_view name) {
+std::string shown_name(std::string_view name) {
   std::string text = utf8_prefix(name, 64);
   std::ranges::replace_if(
       text, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; }, '?');
@@ -59,7 +59,7 @@ Result<void> check_etcd_version(std::string_view version) {
     if (version.empty() || version.starts_with(known)) return {};
   }
   return fail(Errc::kNotEnabled,
-              "has the storage version " + printable(version) +
+              "has the storage version " + shown_name(version) +
                   ", but this version of Holdfast reads only snapshots of etcd 3.4 to 3.7; upgrade or "
                   "downgrade etcd, or upgrade Holdfast");
 }
@@ -90,7 +90,7 @@ Result<void> read_key_record(const BoltReader::Record& record, EtcdContents& con
   }
   if (static_cast<std::uint64_t>(key.mod_revision()) != revision->value() || key.create_revision() < 1 ||
       key.create_revision() > key.mod_revision() || key.version() < 1)
-    return damaged_snapshot("the key \"" + printable(key.key()) + "\" has invalid revisions");
+    return damaged_snapshot("the key \"" + shown_name(key.key()) + "\" has invalid revisions");
   contents.keys[key.key()] = {record.extent, LeaseId(static_cast<std::uint64_t>(key.lease())),
                               key.value().size()};
   return {};
@@ -171,7 +171,7 @@ Result<void> report_unknown_buckets(BoltReader& bolt, EtcdContents& contents) {
 
 void ImportLosses::add(std::string_view subject, std::string_view name, const std::string& reason) {
   if (++count > kMaxListed) return;
-  listed.push_back(std::string(subject) + " \"" + printable(name) + "\" (" + reason + ")");
+  listed.push_back(std::string(subject) + " \"" + shown_name(name) + "\" (" + reason + ")");
 }
 
 std::string ImportLosses::text() const {
