@@ -18,7 +18,7 @@ STAND_INS = {
     "apt-get": """[[ $* == *" install "* ]] || exit 0
         "$DPKG_ROOT/usr/sbin/policy-rc.d"; echo "policy $?" >>"$DPKG_ROOT/calls"
         for word; do touch "$DPKG_ROOT/installed/$word"; done; exit "${APT_STATUS:-0}" """,
-    "ctest": """[ "$1" != --help ] || { echo "  -V,--verbose  = Enable verbose output from tests."; exit; }
+    "ctest": """[ "$1" != --help ] || { echo "  -V,--verbose  -j <jobs>"; exit; }
         mkdir -p build/release/Testing
         [[ $* != *"--label-regex ^(${AT_LABEL:-})"* ]] || eval "$ACTION"
         [ -z "$RESULT" ] || echo "<testsuite>$RESULT</testsuite>" >build/release/Testing/results.xml; exit "${CTEST_STATUS:-0}" """,
@@ -73,7 +73,7 @@ class Scripts(unittest.TestCase):
 
     def runs_of(self, label):
         """How often the last script selected the label."""
-        selections = [re.search(r"--label-(regex|exclude) (\S+)|$", call).groups() for call in self.calls("ctest")]
+        selections = [re.search(r"--label-(regex|exclude) (\S+)|$", call).groups() for call in self.calls("ctest --preset")]
         return sum(not kind or bool(re.search(pattern, label)) == (kind == "regex") for kind, pattern in selections)
 
     def test_the_tiers_complement_each_other(self):
@@ -94,16 +94,17 @@ class Scripts(unittest.TestCase):
         for command in ("init", "add .", "-c user.name=a -c user.email=a@example.org commit -m first"):
             subprocess.run(["git", *command.split()], cwd=self.root, check=True, capture_output=True)
 
-    def interrupt_all(self):
-        self.script("test --all", -9, AT_LABEL="package", ACTION="kill -9 $PPID")
+    def interrupt_all(self, options=""):
+        self.script(f"test --all {options}", -9, AT_LABEL="package", ACTION="kill -9 $PPID")
 
     def test_an_interrupted_run_resumes_and_a_complete_run_starts_again(self):
         self.skip_installation()
         self.commit()
-        self.interrupt_all()
-        resumed = self.script("test --all")
+        (self.root / "link").symlink_to("tests")
+        self.interrupt_all("-j2")
+        resumed = self.script("test --all -j2")
         self.assertEqual([self.runs_of(label) for label in ("raft", "sdk", "package", "upgrade")], [0, 0, 1, 1])
-        self.assertEqual(self.script("test --all").splitlines()[-1], resumed.splitlines()[-1], "both totals count every step")
+        self.assertEqual(self.script("test --all -j2").splitlines()[-1], resumed.splitlines()[-1], "both totals count every step")
         self.assertEqual(self.runs_of("raft"), 1)
 
     def test_a_run_does_not_resume_after_a_change_or_outside_a_checkout(self):
@@ -136,8 +137,8 @@ class Scripts(unittest.TestCase):
         for command in ("quickstart --help", "build --help", "test --help", "test-presets --help"):
             self.assertIn(f"scripts/{command.split()[0]}", self.script(command))
             self.assertEqual(self.calls("cmake") + self.calls("apt-get"), [])
-        for command in ("quickstart typo", "build -j1", "test typo", "test --typo", "test -R", "test --tier typo",
-                        "test-presets asan typo"):
+        for command in ("quickstart typo", "build -j1", "test typo", "test --typo", "test -R", "test --tier typo", "test -L",
+                        "test --tier lint --tier main", "test-presets asan typo"):
             self.assertIn(command.split()[-1], self.script(command, 2))
             self.assertEqual(self.calls("cmake") + self.calls("apt-get"), [])
         self.assertIn("JOBS", self.script("test-presets asan", 2, JOBS="many"))
@@ -147,6 +148,15 @@ class Scripts(unittest.TestCase):
             self.script(command)
             self.assertRegex(self.calls("cmake")[-1], "--target test_raft$")
             self.assertIn("-R vote", self.calls("ctest")[-1])
+
+    def test_cdpath_does_not_select_another_clone(self):
+        (self.root / "other/scripts").mkdir(parents=True)
+        self.script("test -L raft", CDPATH=self.root / "other")
+
+    def test_an_old_cmake_in_path_is_named_before_anything_is_installed(self):
+        (self.root / "bin/cmake").write_text("#!/bin/sh\necho cmake version 3.18.4\n")
+        self.assertRegex(self.script("deps", 1), "cmake 3.18.4 is too old.*bin/cmake from PATH")
+        self.assertEqual(self.installed(), set())
 
     def test_a_failure_is_not_retried(self):
         self.script("test -L raft", 1, CTEST_STATUS="8", RESULT='<testcase name="a" status="fail"/>')

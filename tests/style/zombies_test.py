@@ -33,6 +33,8 @@ class Zombies(unittest.TestCase):
     def test_stop_waits_for_every_thread_but_not_for_a_zombie(self):
         (self.root / "holdfastd").write_text(f"#!{sys.executable}\n{MEMBER}")
         (self.root / "holdfastd").chmod(0o755)
+        (self.root / "data").mkdir()
+        (self.root / "data/shape").touch()  # as after a first start on a full disk
         done = self.without_reaper("""cluster start --nodes 1 --dir data; pid=$(cat data/n1.pid)
                                       cluster stop --dir data; ls closed; grep State /proc/$pid/status""")
         self.assertIn("1 members stopped\nclosed\nState:\tZ", done.stdout, done.stderr)
