@@ -69,6 +69,7 @@ std::vector<state::Operation> invalid_claims() {
           state::Proclaim{"shop", Token(1), "\xff"},
           state::AskToResign{"", Token(1), ""},
           lock::Downgrade{"a", LeaseId(), Token(1)},
+          lock::StartRun{long_name(), Token(1)},
           lock::Unlock{"deploy", {}, false, {"me", long_name()}}};
 }
 

@@ -390,6 +390,16 @@ TEST_CASE_METHOD(Leader, "quotas can be set, and leases and runs removed, at ful
   CHECK(propose(state::RevokeLeases{{lease}}));
 }
 
+TEST_CASE_METHOD(Leader, "a holder can start its run at full memory") {
+  const Token first = std::get<state::LockAnswer>(propose(acquire("job")).value()).acquired.token;
+  lock::Acquire request{"job", new_lease(), lock::Mode::kExclusive, "", true, {}, 1};
+  request.terms = {.once = "monday", .defers_run = true};
+  REQUIRE(propose(request));
+  REQUIRE(propose(state::ReleaseLock{"job", first}));
+  fill_completely();
+  CHECK(propose(lock::StartRun{"job", first.next()}));
+}
+
 TEST_CASE_METHOD(Leader, "a lease that was revoked by force cannot be renewed, and expires after its TTL") {
   const LeaseId held = std::get<state::LeaseGranted>(propose(state::GrantLease{seconds(5)}).value()).lease;
   REQUIRE(propose(config::Put{"key", Blob("v"), held, {}}));

@@ -132,6 +132,20 @@ class Responses(DescribedApi):
         self.assertEqual(self.ok("leases/revokeMany", leases=[holder, empty])["revoked"], 1)
         self.assertEqual(self.ok("leases/keepAlive", leases=[holder, empty])["ended"], [empty])
 
+    def test_a_deferred_run_and_a_spare_lease(self) -> None:
+        lease = self.lease()
+        self.assertFalse(self.ok("leases/show", lease=lease)["spare"])
+        grant = self.ok("locks/acquire", acquire={"lock": "deferred", "lease": lease, "attempt": 1, "sequence": 1, "once": "monday",
+                                                  "deferRun": True, "atMostMs": 600000})
+        self.assertTrue(grant["runStarted"])
+        self.ok("locks/startRun", lock="deferred", token=grant["token"])
+        renewal = {"leases": [lease], "claims": [{"attempt": 1, "finished": True}]}
+        self.assertEqual(self.ok("leases/keepAlive", **renewal)["claims"][0]["status"], "lost")
+        self.assertFalse(self.ok("leases/show", lease=lease)["spare"])
+        self.ok("locks/release", lock="deferred", token=grant["token"])
+        self.assertEqual(self.ok("leases/keepAlive", **renewal)["claims"][0]["status"], "absent")
+        self.assertTrue(self.ok("leases/show", lease=lease)["spare"])
+
     def test_an_expired_session_has_a_reason_and_another_lease_has_none(self):
         session, ended = self.lease(), self.lease()
         self.ok("leases/revoke", lease=ended)

@@ -302,4 +302,35 @@ TEST_CASE("an exclusive claim with terms is sent in a mode that an older member 
   }
 }
 
+TEST_CASE("a grant reports whether its holder still has to start the run") {
+  const bool is_forwarded = GENERATE(false, true);
+  Contest contest;
+  Cluster& cluster = contest.cluster;
+  Locker locker(cluster, is_forwarded ? cluster.follower() : contest.leader);
+  const auto is_run_started = [&](const std::string& name) -> kj::Promise<bool> {
+    auto request = acquire_request(locker.locks, name, contest.second, true);
+    request.getAcquire().setOnce("monday");
+    request.getAcquire().setDeferRun(true);
+    return request.send().then([](auto&& results) {
+      REQUIRE(error_of(results));
+      return results.getOutcome().getOk().getRunStarted();
+    });
+  };
+  const auto start_run = [&](std::uint64_t token) {
+    auto request = locker.locks.startRunRequest();
+    request.setLock("deploy");
+    request.setToken(token);
+    return error_of(cluster.call(request));
+  };
+  auto waiting = is_run_started("deploy");
+  REQUIRE(cluster.run_until([&] { return !contest.lock().queue.empty(); }));
+  REQUIRE(release(contest.holder, "deploy", contest.token));
+  CHECK_FALSE(cluster.wait(kj::mv(waiting)));
+  CHECK(start_run(contest.token).error().code == Errc::kNotHolder);
+  CHECK_FALSE(cluster.wait(is_run_started("deploy")));
+  CHECK(start_run(contest.token + 1));
+  CHECK(cluster.wait(is_run_started("deploy")));
+  CHECK(cluster.wait(is_run_started("free")));
+}
+
 }  // namespace holdfast::test

@@ -102,10 +102,11 @@ std::vector<Answer> answers() {
                 {4, 0},
                 {{ClaimStatus::kHeld, Token(3)}, {}},
                 Revision(7)},
-      LeaseDetails{LeaseId(1), milliseconds(9), milliseconds(8), {"key a"}, true, {}, "ana", true, true},
+      LeaseDetails{
+          LeaseId(1), milliseconds(9), milliseconds(8), {"key a"}, true, {}, "ana", true, true, true},
       LeaseList{{{LeaseId(1), milliseconds(9), milliseconds(8), {}}}, Revision(7)},
       LeaseIds{{LeaseId(2), LeaseId(1)}},
-      node::Grant{Token(5), Revision(6)},
+      node::Grant{Token(5), Revision(6), LeaseId(7), true},
       LockList{{{"l", {holder}, {waiter}}}, Revision(7)},
       LockChecked{true, Revision(7)},
       LockReport{{{"l", {holder}, {waiter}, 2, milliseconds(6)}},

@@ -14,6 +14,11 @@ TEST_CASE("a request needs the level of the newest field that it sets") {
   CHECK(rpc::required_level(acquire) == state::level::kLockNesting);
   acquire.acquire.terms.keep = milliseconds(1000);
   CHECK(rpc::required_level(acquire) == state::level::kCleanup);
+  acquire.acquire.terms.defers_run = true;
+  CHECK(rpc::required_level(acquire) == state::level::kDeferredRuns);
+  acquire.acquire.terms = {.at_most = milliseconds(1)};
+  CHECK(rpc::required_level(acquire) == state::level::kMaximumHold);
+  CHECK(rpc::required_level(lock::StartRun{"job", Token(1)}) == state::level::kDeferredRuns);
 
   state::RevokeToken revoke;
   CHECK(rpc::required_level(revoke) == state::level::kTokenRotation);

@@ -69,6 +69,8 @@ std::vector<Request> sample_requests() {
       4,
       {"m"},
       {0, milliseconds(9), "run", "", {LeaseId(2)}, {LeaseId(5)}, milliseconds(8), milliseconds(60'000)}};
+  acquire.terms.defers_run = true;
+  acquire.terms.at_most = milliseconds(80);
   registry::Instance registered = sample_instance();
   registered.mod_revision = {};
   const Right right{Right::Kind::kLocks, Right::kAll, "a", "b"};
@@ -89,7 +91,7 @@ std::vector<Request> sample_requests() {
       ListRules{"a", Page{"cursor", 7}, true},
       state::GrantLease{milliseconds(5000), LeaseId(77)},
       state::RevokeLease{LeaseId(11), {EndReason::Kind::kLostContact}},
-      KeepAlive{{LeaseId(1), LeaseId(2)}},
+      KeepAlive{{LeaseId(1), LeaseId(2)}, {{4, Token(13), true}, {.attempt = 5, .is_finished = true}}},
       ShowLease{LeaseId(12)},
       ListLeases{},
       ListLeaseIds{},
@@ -110,6 +112,7 @@ std::vector<Request> sample_requests() {
       ListHeldKeys{"a/", true, Page{"cursor", 7}},
       ListRuns{"a/", Page{"cursor", 7}},
       state::ForgetRuns{"a/", milliseconds(5000)},
+      lock::StartRun{"l", Token(13)},
       state::RegisterInstance{"web", registered, Revision(7)},
       state::DeregisterInstance{"web", "web-1", LeaseId(9), 0, {EndReason::Kind::kFailed, "why"}},
       state::SetMaintenance{"web", "web-1", true},

@@ -75,6 +75,7 @@ watch_claims: login;
 list_held_keys: login;
 list_runs: read locks a/..a0;
 forget_runs: administer locks a/..a0;
+start_run: write locks l;
 register_instance: write services web; write leases 9;
 deregister_instance: write services web;
 set_maintenance: write services web;

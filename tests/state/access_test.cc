@@ -131,6 +131,7 @@ TEST_CASE_METHOD(EnabledTeams, "each operation asks for its right when it is app
                                           Proclaim{"a/l", Token(1), "v"},
                                           AskToResign{"a/l", Token(1), ""},
                                           lock::Downgrade{"a/l", LeaseId(999), Token(1)},
+                                          lock::StartRun{"a/l", Token(1)},
                                           RevokeToken{"ana", "0123456789abcdef"},
                                           RevokeToken{"ana", "0123456789abcdef", true},
                                           registration_of("a/web", "1"),

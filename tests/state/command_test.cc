@@ -113,7 +113,8 @@ std::vector<Operation> one_of_each() {
           SetRule{{"a", "b"}, {config::Rule::Type::kInt, "1", "64", {}, true}},
           RemoveRule{{"a", "b"}},
           RevokeLeases{{LeaseId(4), LeaseId(9)}, true},
-          ForgetRuns{"shop/", milliseconds(77)}};
+          ForgetRuns{"shop/", milliseconds(77)},
+          lock::StartRun{"deploy", Token(12)}};
 }
 
 std::string hex(std::string_view bytes) {
@@ -235,6 +236,24 @@ TEST_CASE("the operations for quotas, rules and cleanup keep their fields, and n
   acquire.terms = {.once = "nightly", .at_least = milliseconds(5), .keep = milliseconds(2000)};
   acquire.sequence = GENERATE(0U, 3U);
   CHECK(round_trip(acquire).terms == acquire.terms);
+}
+
+TEST_CASE("deferred runs and maximum hold times keep their fields, and need feature level 13") {
+  const auto round_trip = []<typename Given>(const Given& operation) {
+    const Blob bytes = encode(Command{{}, {}, operation}).value();
+    CHECK(decode(bytes, level::kDeferredRuns - 1).error().code == Errc::kNotEnabled);
+    return std::get<Given>(decode(bytes).value().operation);
+  };
+  const lock::StartRun start = round_trip(lock::StartRun{"deploy", Token(12)});
+  CHECK((start.lock == "deploy" && start.token == Token(12)));
+  lock::Acquire acquire = full_acquire();
+  acquire.sequence = GENERATE(0U, 3U);
+  acquire.terms = {.at_most = milliseconds(9)};
+  CHECK(round_trip(acquire).terms == acquire.terms);
+  acquire.terms = {
+      .once = "nightly", .at_least = milliseconds(5), .keep = milliseconds(2000), .defers_run = true};
+  CHECK(round_trip(acquire).terms == acquire.terms);
+  CHECK(round_trip(acquire).sequence == acquire.sequence);
 }
 
 TEST_CASE("a command says who asks: a member, a client who is not logged in, or a user") {

@@ -140,4 +140,17 @@ TEST_CASE_METHOD(OrderedLease, "a renewal's claim is judged by its attempt and i
   CHECK(judge({1, token, true}) == ClaimVerdict{ClaimStatus::kHeld, token.next()});
 }
 
+TEST_CASE_METHOD(OrderedLease, "a finished claim is lost if the lease has that claim or an earlier one") {
+  const auto finished = [&](std::uint64_t attempt) {
+    return judge({.attempt = attempt, .is_finished = true}).status;
+  };
+  const bool has_to_wait = GENERATE(false, true);
+  if (has_to_wait) acquire("a", grant());
+  CHECK(finished(2) == ClaimStatus::kAbsent);
+  REQUIRE(request("a", 2).reply);
+  CHECK(finished(1) == ClaimStatus::kAbsent);
+  CHECK(finished(2) == ClaimStatus::kLost);
+  CHECK(finished(3) == ClaimStatus::kLost);
+}
+
 }  // namespace holdfast::state

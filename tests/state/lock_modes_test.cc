@@ -168,4 +168,75 @@ TEST_CASE_METHOD(WithModes, "a request is nested only in the leases of its own u
   CHECK(bool(acquired_of(writer).token) == (user == "ana"));
 }
 
+TEST_CASE_METHOD(WithModes, "deferred runs and the maximum hold time wait for their feature level") {
+  apply(RaiseFeatureLevel{level::kLeaseOrder});
+  const LeaseId lease = grant();
+  const std::vector<Operation> operations{
+      wish_for("a", lease, Mode::kExclusive, {.once = "monday", .defers_run = true}),
+      wish_for("b", lease, Mode::kExclusive, {.at_most = milliseconds(1)}), lock::StartRun{"a", Token(1)}};
+  for (const Operation& operation : operations) CHECK(code_of(apply(operation)) == Errc::kNotEnabled);
+  apply(RaiseFeatureLevel{level::kDeferredRuns});
+  for (const Operation& operation : operations) CHECK(apply(operation).reply);
+}
+
+TEST_CASE("an invalid maximum hold time or deferred run is rejected with the reason") {
+  const auto why = [](Mode mode, const lock::Terms& terms) {
+    const Result<void> valid = validate(wish_for("a", LeaseId(1), mode, terms));
+    return valid ? std::string() : valid.error().message;
+  };
+  const milliseconds second(1000);
+  CHECK_THAT(why(Mode::kExclusive, {.defers_run = true}), Catch::Contains("names a run"));
+  CHECK_THAT(why(Mode::kCandidate, {.at_most = second}), Catch::Contains("candidate"));
+  for (const milliseconds time : {milliseconds(-1), milliseconds::max()})
+    CHECK_THAT(why(Mode::kExclusive, {.at_most = time}), Catch::Contains("between 1ms and"));
+  CHECK_THAT(why(Mode::kExclusive, {.at_least = 2 * second, .at_most = second}),
+             Catch::Contains("1s is shorter than the minimum hold time of 2s"));
+  CHECK(why(Mode::kExclusive, {.at_least = second, .at_most = second}).empty());
+}
+
+TEST_CASE_METHOD(WithModes, "deferred runs and maximum hold times continue from a checkpoint") {
+  apply(RaiseFeatureLevel{level::kDeferredRuns});
+  const lock::Terms terms{
+      .once = "monday", .keep = milliseconds(5000), .defers_run = true, .at_most = milliseconds(100)};
+  const LeaseId holder = grant();
+  acquire("a", grant());
+  apply(wish_for("a", holder, Mode::kExclusive, terms, {"b"}));
+  apply(wish_for("a", grant(), Mode::kExclusive, terms));
+  apply(ReleaseLock{"a", Token(1)});
+  CheckpointDisk disk;
+  const auto apply_to_both = [&](const Operation& operation) {
+    take_checkpoint(machine, disk, 2, [] {});
+    ClusterOfOne loaded;
+    disk.load_into(loaded.machine);
+    check_equal(machine, loaded.machine);
+    loaded.now = now;
+    REQUIRE(apply(operation).reply);
+    REQUIRE(loaded.apply(operation).reply);
+    CHECK(machine.digest() == loaded.machine.digest());
+  };
+  CHECK(machine.locks().runs().all().empty());
+  apply_to_both(lock::StartRun{"a", Token(2)});
+  CHECK(machine.locks().runs().all().size() == 1);
+  now = terms.at_most;
+  apply_to_both(TimeOutWaiters{machine.locks().overdue(now, 10)});
+  CHECK(code_of(apply(RevokeLease{holder})) == Errc::kLeaseNotFound);
+  apply_to_both(EndLeases{{holder}});
+  CHECK(machine.locks().all().empty());
+}
+
+TEST_CASE_METHOD(WithModes, "the timeline names the maximum hold time as the only cause of the loss") {
+  apply(RaiseFeatureLevel{level::kMaximumHold});
+  const LeaseId lease = grant();
+  apply(wish_for("a", lease, Mode::kExclusive, {.at_most = milliseconds(2000)}));
+  const std::uint64_t before = machine.tables().timeline.last_number();
+  now = milliseconds(2000);
+  apply(TimeOutWaiters{machine.locks().overdue(now, 10)});
+  apply(EndLeases{{lease}});
+  REQUIRE(machine.tables().timeline.last_number() == before + 1);
+  const timeline::Event& event = machine.tables().timeline.rows().events.all().rbegin()->second;
+  CHECK(event.type == timeline::Type::kLockUnlocked);
+  CHECK(event.cause == timeline::Cause::kMaxHoldTime);
+  CHECK((event.subject == "a" && event.detail == "after 2s"));
+}
+
 }  // namespace holdfast::state

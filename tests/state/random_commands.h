@@ -90,6 +90,9 @@ class RandomCommands {
     if (random_.chance(30)) wish.terms.around = {any_lease(), any_lease()};
     if (random_.chance(30)) wish.terms.inside = {any_lease(), any_lease()};
     if (random_.chance(20)) wish.terms.at_least = milliseconds(any_number(400) >> 1);
+    wish.terms.defers_run = !wish.terms.once.empty() && random_.chance(60);
+    if (random_.chance(15))
+      wish.terms.at_most = std::max(wish.terms.at_least, milliseconds(any_number(4000) >> 1));
     return wish;
   }
   RegisterInstance any_instance(const Machine& machine) {
@@ -141,6 +144,14 @@ class RandomCommands {
     if (random_.chance(70)) return config::KeyRange::one(any_text("key-"));
     if (random_.chance(80)) return config::KeyRange::prefix(any_text("key-"));
     return {any_text("key-"), any_text("key-")};
+  }
+  lock::StartRun any_start_of_a_run(const Machine& machine) {
+    for (const auto& [name, held] : machine.locks().all()) {
+      for (const auto& [token, holder] : held.holders) {
+        if (holder.terms.defers_run && random_.chance(80)) return {name, token};
+      }
+    }
+    return {any_text("lock-"), Token(any_number(100))};
   }
   Operation any_end_of_a_hold(const Machine& machine) {
     const std::string name = random_.chance(20) ? "election" : any_text("lock-");
@@ -270,6 +281,7 @@ class RandomCommands {
       case 11:
         return any_end_of_a_hold(machine);
       case 12:
+        if (random_.chance(30)) return any_start_of_a_run(machine);
         return CancelAcquire{any_text("lock-"), any_lease(), any_number(3)};
       case 13:
         if (random_.chance(10)) return RaiseFeatureLevel{kSupportedLevel};
