@@ -51,6 +51,18 @@ test("a Consul session without a TTL has no remaining time", async (t) => {
   await consul(`session/destroy/${ID}`);
 });
 
+test("a lease that a client keeps for its next lock is shown as a spare", async (t) => {
+  const lease = await grant(600_000);
+  const acquire = { lock: "occasional", lease, attempt: 1, sequence: 1 };
+  const { token } = await cluster.call("locks/acquire", { acquire });
+  await cluster.call("locks/release", { lock: acquire.lock, token });
+  const page = await openPage(t, cluster, "#/leases");
+  await rowsOf(page, "Leases").filter({ hasText: "Spare for the next lock" }).getByRole("link").click();
+  await page.getByText("A client keeps this spare lease").waitFor();
+  expectFailedRequests(page, /leases\/show/);
+  await cluster.call("leases/revoke", { lease });
+});
+
 test("leases are listed in pages, and a lease shows its remaining time and all attachments", async (t) => {
   const lease = await grant(600_000);
   const id = BigInt(lease).toString(16).padStart(16, "0");

@@ -32,7 +32,9 @@ export function LeasePage({ id }: { id: Int64 }) {
 }
 
 function Times({ lease }: { lease: Lease }) {
-  const renewal = lease.unlocked ? "An operator has stopped the renewals" : "unless the lease is renewed";
+  const renewal = lease.unlocked
+    ? "An operator or a maximum hold time has stopped the renewals"
+    : "unless the lease is renewed";
   const hint = useStale() ? "Only the leader knows this time" : renewal;
   return (
     <div class="stats">
@@ -48,7 +50,11 @@ function Attachments({ lease }: { lease: Lease }) {
       label="Attached"
       rows={lease.attached.map(attachmentOf)}
       rowKey={({ label, name }) => `${label}:${name}`}
-      empty="Nothing is attached to this lease."
+      empty={
+        lease.spare
+          ? "A client keeps this spare lease for its next lock."
+          : "Nothing is attached to this lease."
+      }
       columns={[
         { header: "Name", cell: (attachment) => <AttachmentName attachment={attachment} /> },
         { header: "Kind", cell: ({ label }) => label },

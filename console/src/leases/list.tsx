@@ -81,7 +81,8 @@ function LeaseTable({ leases }: { leases: Lease[] }) {
   );
 }
 
-function FirstAttachments({ lease: { attached, more } }: { lease: Lease }) {
+function FirstAttachments({ lease: { attached, more, spare } }: { lease: Lease }) {
+  if (spare) return <span class="muted">Spare for the next lock</span>;
   if (attached.length === 0) return <span class="muted">Nothing</span>;
   return (
     <>
