@@ -8,8 +8,11 @@ from ._clock import now
 from ._core import Core
 from ._errors import (STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
                       code_of, is_transient, rejected, unavailable)
-from ._lease_state import Claim, ClaimState
+from ._lease_state import SPARE_LEVEL, Claim, ClaimState, Lease
 from ._model import Json
+from ._nesting import inherited_leases
+from ._outer_claim import OuterClaim
+from ._terms import locks_of
 from ._transport import MIN_ATTEMPT_TIME, UNKNOWN_METHOD
 from ._values import milliseconds
 from ._waiting import Backoff, Signal
@@ -37,20 +40,44 @@ def withdraw(core: Core, claim: Claim) -> None:
         core.leases.revoke(claim.lease, lambda send: send("locks/cancel", request))
 
 
+def _read_grant(claim: Claim, grant: Json) -> int:
+    """Returns the token, and records the rest of the response in the claim."""
+    token = int(grant["token"])
+    claim.run_token = token if grant.get("runStarted") else 0
+    claim.outer_grant = grant if int(grant.get("outerLease", 0)) else None
+    return token
+
+
 class Acquisition:
     """Any thread creates the object, which starts the wait limit. The I/O thread runs its methods."""
 
-    def __init__(self, core: Core, terms: Json, ttl: float, wait: float) -> None:
+    def __init__(self, core: Core, terms: Json, ttl: float, wait: float, outlast_outages: bool) -> None:
         self._core = core
         self._terms = terms
         self._ttl = ttl
         self._wait = wait
         self._wait_end = now() + wait
         self._may_queue = wait > 0 or "queue" in terms
+        self._outlast_outages = outlast_outages or terms["mode"] == "candidate"
+        self._inside = inherited_leases()
+        self._around: list[int] = []
+        self._pinned: list[Lease] = []
         self._claim: Claim | None = None
         self._changed = Signal()
         self._progress = _Progress.STARTED
         self._may_have_lost_grant = False  # under an earlier lease
+
+    def nest_in(self, claim: Claim) -> None:
+        """Names an enclosing hold in the request. In `inside`, a hold of the same lock would be shared."""
+        if not isinstance(claim, OuterClaim):
+            (self._around if claim.covers_any(locks_of(self._terms)) else self._inside).append(claim.lease.id)
+            claim.lease.pins += 1
+            self._pinned.append(claim.lease)
+
+    def _unpin(self) -> None:
+        """A withdrawn request can stay queued for a while, so it keeps its pins."""
+        while self._pinned:
+            self._pinned.pop().pins -= 1
 
     async def run(self, deadline: float) -> Claim:
         """Returns a held claim, or leaves no claim behind."""
@@ -69,8 +96,12 @@ class Acquisition:
                     if now() >= (end if self._outlasts_outages() else first_end) - MIN_ATTEMPT_TIME:
                         raise self._outcome(self._timeout(error), is_settled=False) from None
                     deadline = self._core.transport.deadline()
-        except BaseException:
-            self._withdraw()
+        except BaseException as error:
+            if self._claim and self._claim.state is ClaimState.NEW and code_of(error) == "lock_held":
+                self._unpin()
+                self._core.leases.keep_idle(self._claim)
+            else:
+                self._withdraw()
             raise
 
     async def _pursue(self, deadline: float, end: float) -> None:
@@ -94,10 +125,25 @@ class Acquisition:
             request.result()
 
     async def _accept(self, end: float) -> Claim:
-        """A grant can arrive long after it was made, so the work starts only under a recently renewed lease."""
         assert self._claim
-        claim, lease = self._claim, self._claim.lease
+        claim = self._claim
         self._advance(_Progress.REACHED_CLUSTER)
+        await self._await_safe_grant(claim, end)
+        while claim.defers_run and claim.run_token != claim.token:
+            await self._start_run(claim, end)
+            await self._await_safe_grant(claim, end)
+        if claim.outer_grant:
+            outer = OuterClaim(self._core, self._terms, claim.outer_grant)
+            await outer.follow(min(end, self._core.transport.deadline()))
+            self._core.leases.revoke(claim.lease)
+            claim = outer
+        self._unpin()
+        claim.accept()
+        return claim
+
+    async def _await_safe_grant(self, claim: Claim, end: float) -> None:
+        """A grant can arrive long after it was made, so the work starts only under a recently renewed lease."""
+        lease = claim.lease
 
         def is_pending() -> bool:
             return claim.state is ClaimState.GRANTED and not lease.has_ended and lease.safe_for() <= lease.ttl / 3
@@ -110,8 +156,19 @@ class Acquisition:
             raise rejected("lease_not_found", "the lease ended during the wait")
         if claim.state is not ClaimState.GRANTED:
             raise UnknownOutcomeError("the cluster has not confirmed the request")
-        claim.state = ClaimState.HELD
-        return claim
+
+    async def _start_run(self, claim: Claim, end: float) -> None:
+        token = claim.token
+        try:
+            await self._core.transport.call("locks/startRun", {"lock": claim.lock, "token": token},
+                                            min(end, claim.accept_by), attempt_limit=_MAX_ENQUEUE_TIME)
+        except RejectedError as error:
+            if error.code == "lock_held":
+                claim.token = 0  # Another holder has the run, so this grant has used up nothing.
+            elif is_transient(error) or error.code in {"not_holder", "lock_not_found", *UNSUPPORTED_CODES}:
+                claim.state = ClaimState.LOST
+            raise
+        claim.run_token = token
 
     def _recover(self, error: HoldfastError) -> bool:
         """Prepares the next attempt. Returns False if the error ends the acquisition."""
@@ -127,13 +184,13 @@ class Acquisition:
                 self._withdraw()
                 return True
             if is_unsupported:
-                claim.order, claim.lease.is_ordered = {}, False
+                claim.order, claim.defers_run, claim.lease.level = {}, False, 0
                 return True
         return is_transient(error) or (self._progress is _Progress.QUEUED and transport.login.awaits_secret(error))
 
     def _outlasts_outages(self) -> bool:
-        """A wrong address fails quickly, except in a campaign."""
-        if self._progress >= _Progress.REACHED_CLUSTER or self._terms["mode"] == "candidate":
+        """A wrong address fails quickly, except in a campaign and with `outlast_outages`."""
+        if self._progress >= _Progress.REACHED_CLUSTER or self._outlast_outages:
             return True
         # If other calls succeed, this request has only waited too long for a connection.
         return now() - self._core.transport.outage.last_success < self._core.options.timeout / 2
@@ -182,7 +239,7 @@ class Acquisition:
                 response = await self._send(claim, end)
             finally:
                 claims.admission.release()
-            token = int(response["token"]) if response else 0
+            token = _read_grant(claim, response) if response else 0
             if response and not token:
                 self._queued(claim)
                 token = await claims.wait(waiter, int(response["revision"]), end)
@@ -197,23 +254,34 @@ class Acquisition:
 
     async def _new_claim(self, deadline: float, end: float) -> Claim:
         core = self._core
-        if self._progress is _Progress.STARTED and (lease := core.leases.take_spare(self._ttl)):
+        if self._progress is _Progress.STARTED and (lease := core.leases.take_idle(self._ttl)):
             self._advance(_Progress.REUSED_LEASE)
         else:
             # The wait for admission does not count while the cluster responds.
             deadline = max(deadline, core.transport.outage.last_success + core.options.timeout)
             lease = await core.leases.grant(self._ttl, deadline, end)
             self._advance(_Progress.REACHED_CLUSTER)
+        if "atMostMs" in self._terms and lease.level < SPARE_LEVEL:
+            core.leases.revoke(lease)
+            raise rejected("not_enabled", f"a maximum hold time needs feature level {SPARE_LEVEL}: "
+                                          "upgrade the cluster, or omit at_most")
         lease.on_change = self._changed.notify
-        lease.claim = Claim(self._terms["lock"], lease, core.claims.group)
+        lease.claim = Claim(self._terms, lease, core.claims.group)
+        lease.claim.defers_run = "once" in self._terms and self._may_queue and lease.level >= SPARE_LEVEL
         return lease.claim
 
     def _queued(self, claim: Claim) -> None:
+        if self._around and self._progress < _Progress.QUEUED:
+            self._core.runtime.warn(f"a request for the lock {claim.lock!r} waits for its own holder: release the "
+                                    "lock first, or pass reentrant=True in the holder's thread or task")
         self._advance(_Progress.QUEUED)
         claim.queued()
 
     def _body(self, claim: Claim) -> Json:
         acquire: Json = {**self._terms, "lease": claim.lease.id, "attempt": claim.attempt, **claim.order}
+        if claim.order:
+            fields = {"inside": self._inside, "around": self._around, "deferRun": claim.defers_run}
+            acquire |= {name: value for name, value in fields.items() if value}
         if self._may_queue:
             acquire["queue"] = True
         if self._may_queue and self._wait < math.inf:
@@ -242,7 +310,7 @@ class Acquisition:
             if name == "queued":
                 self._queued(claim)
             elif name == "granted":
-                token = int(event["token"])
+                token = _read_grant(claim, event)
             return name == "granted"
 
         await self._core.transport.stream("streams/acquire", self._body(claim), _HEARTBEAT, on_event, deadline=end)

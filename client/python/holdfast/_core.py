@@ -170,7 +170,7 @@ class Core:
             task.cancel()
         for resource in list(self.resources):
             resource.on_client_closed()
-        self.leases.revoke_spares()
+        self.leases.close_idle()
         deadline = self.transport.deadline()
         await self._drain(deadline)
         if self.held_locks:

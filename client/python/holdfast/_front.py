@@ -15,6 +15,7 @@ from ._errors import HoldfastError, LockLostError, code_of, invalid, rejected
 from ._keys import KeyView
 from ._locks import Hold
 from ._model import Compare, Instance, Json, Step, TransactionResult, transaction_json
+from ._nesting import own
 from ._options import Path
 from ._reasons import failed
 from ._rotation import Key
@@ -118,12 +119,16 @@ class Handle(Generic[R]):
     def _opening(self) -> Operation[None]:
         return Operation(self._resource.core, self._resource.open)
 
+    def _adopt(self) -> None:
+        """Called by the thread or task that has opened the handle, and by the one that enters its block."""
+
     def _enter(self) -> None:
         """A block must not run under a handle that has ended, or that another block will close."""
         is_inherited = self._resource.core.runtime.is_inherited
         if is_inherited or not self._is_used.acquire(blocking=False):
             state = "belongs to the parent process" if is_inherited else "has already been entered or closed"
             raise invalid(f"this {type(self).__name__} {state}: {ONE_BLOCK}")
+        self._adopt()
 
     def _closing(self) -> Operation[None]:
         self._is_used.acquire(blocking=False)
@@ -161,6 +166,9 @@ class BaseLock(Handle[Hold]):
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} with token {self.token}>"
+
+    def _adopt(self) -> None:
+        own(self._resource)
 
     def _lost_before_block(self) -> LockLostError:
         return self._resource.loss(f": {ONE_BLOCK}")

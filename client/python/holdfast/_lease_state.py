@@ -7,23 +7,27 @@ from collections.abc import Callable
 
 from ._clock import now
 from ._model import Json
+from ._terms import locks_of
 
 _SAFE_FRACTION = 0.9
 _ORDER_LEVEL = 12  # the feature level that introduces `sequence`, `claims` and `reason`
+SPARE_LEVEL = 13  # the feature level that introduces `finished`, `deferRun` and `atMostMs`
 
 
-def supports_order(response: Json) -> bool:
-    return int(response.get("featureLevel", 0)) >= _ORDER_LEVEL
+def level_of(response: Json) -> int:
+    return int(response.get("featureLevel", 0))
 
 
 class Lease:
-    def __init__(self, lease_id: int, ttl: float, sent: float, login: str, is_ordered: bool) -> None:
+    def __init__(self, lease_id: int, ttl: float, sent: float, login: str, level: int) -> None:
         self.id = lease_id
         self.ttl = ttl
         self.login = login  # the access token at the time of the grant
-        self.is_ordered = is_ordered  # The cluster accepts `sequence`, `claims` and `reason`.
+        self.level = level  # the cluster's feature level
         self.sequence = 0  # counts the acquisitions, or the requests of a registration
         self.claim: Claim | None = None
+        self.finished_attempt = 0  # of the last claim, while the lease is idle and can become a spare
+        self.pins = 0  # the pending requests that are nested in this lease
         self.has_ended = False
         self.on_change: Callable[[], None] = lambda: None  # called after a renewal, a lapse and the end
         # The last acknowledged request: when it was sent, and what the cluster had stored under the lease.
@@ -37,16 +41,27 @@ class Lease:
         self._has_lapsed = False
 
     @property
+    def is_ordered(self) -> bool:
+        return self.level >= _ORDER_LEVEL
+
+    @property
     def guards_lock(self) -> bool:
         claim = self.claim
         return claim is not None and claim.state in (ClaimState.HELD, ClaimState.RELEASING)
 
     def safe_for(self) -> float:
         """Returns seconds. Any thread may call this method."""
-        remaining = self.renewed + _SAFE_FRACTION * self.ttl - now()
+        claim = self.claim
+        hold_end = claim.hold_end if claim and claim.state is ClaimState.HELD else math.inf
+        remaining = min(self.renewed + _SAFE_FRACTION * self.ttl, hold_end) - now()
         if remaining <= 0 and self.guards_lock:
             self._has_lapsed = True
         return 0 if self.has_ended or self._has_lapsed else max(0, remaining)
+
+    def observe(self, sent: float, ttl: float, remaining: float) -> None:
+        """Extends the safe time of a lease that another process renews. A lapsed lock stays lost."""
+        if self.safe_for() or not self.guards_lock:
+            self.ttl, self.renewed = ttl, max(self.renewed, sent - _SAFE_FRACTION * (ttl - remaining))
 
     def retry_pause(self) -> float:
         """Only a held lock needs a quick renewal. A new leader restarts the TTLs of the other leases."""
@@ -65,6 +80,8 @@ class Lease:
     def belief(self) -> Json:
         """Returns the lease's entry in the `claims` of a renewal."""
         claim = self.claim
+        if self.finished_attempt:
+            return {"attempt": self.finished_attempt, "finished": True}
         if not claim or not self.is_ordered or claim.state is ClaimState.RELEASING:
             return {}
         if claim.state is not ClaimState.HELD:
@@ -94,8 +111,10 @@ class ClaimState(enum.Enum):
 class Claim:
     """One acquisition under one lease."""
 
-    def __init__(self, lock: str, lease: Lease, group: int) -> None:
-        self.lock = lock
+    def __init__(self, terms: Json, lease: Lease, group: int) -> None:
+        self.terms = terms
+        self.lock: str = terms["lock"]
+        self.locks = locks_of(terms)
         self.lease = lease
         # Fixed even if the feature level rises, because a first `sequence` would cancel the existing claim.
         self.order = lease.next_order()
@@ -103,7 +122,16 @@ class Claim:
         self.state = ClaimState.NEW
         self.token = 0  # of the last grant, even if that grant was discarded
         self.accept_by = math.inf  # when a grant that the application has not received is given back
+        self.hold_end = math.inf  # when the maximum hold time ends
+        self.defers_run = False
+        self.run_token = 0  # the token for which the cluster has recorded a deferred run
+        self.outer_grant: Json | None = None  # the response that has made the request a nested reader
         self.is_downgrading = False  # A downgrade of `token` has no definite result.
+        self.is_downgraded = False
+        self.is_loss_logged = False
+
+    def covers_any(self, locks: list[str]) -> bool:
+        return any(lock in self.locks for lock in locks)
 
     def queued(self) -> None:
         if self.state is ClaimState.REQUESTED:
@@ -112,6 +140,9 @@ class Claim:
     def granted(self, token: int) -> None:
         if self.state in (ClaimState.REQUESTED, ClaimState.QUEUED, ClaimState.DISPUTED):
             self.state, self.token, self.accept_by = ClaimState.GRANTED, token, now() + self.lease.ttl
+
+    def accept(self) -> None:
+        self.state, self.hold_end = ClaimState.HELD, now() + self.terms.get("atMostMs", math.inf) / 1000
 
     def confirm(self, verdict: Json) -> None:
         """Applies the verdict of a renewal that has extended the lease."""

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import asyncio
-import collections
 import contextlib
 import math
 import random
@@ -11,7 +10,8 @@ from functools import partial
 
 from ._clock import now
 from ._errors import UNSUPPORTED_CODES, HoldfastError, RejectedError, code_of, unavailable
-from ._lease_state import ClaimState, Lease, supports_order
+from ._idle_leases import IdleLeases
+from ._lease_state import SPARE_LEVEL, Claim, ClaimState, Lease, level_of
 from ._members import Loan
 from ._model import Json
 from ._runtime import AtClose, Runtime
@@ -21,12 +21,11 @@ from ._waiting import Backoff, Timer
 
 _MAX_BATCH = 10_000
 # Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
-_MAX_TIMER = 0.25
+MAX_TIMER = 0.25
 _MAX_LATE_TIME = 5
 _MAX_RENEWAL_TIME = 30
 _LATE_GRANT_TIME = 2
-_SPARE_TIME = 1
-_MAX_ACQUISITIONS = 2 ** 32 - 1
+_SPARE_CLOSE_TIME = 0.25
 Send = Callable[[str, Json], Awaitable[Json]]  # takes a method and a request
 
 
@@ -38,7 +37,7 @@ async def send_in_order(lease: Lease, send: Callable[[Json], Awaitable[Json]], r
         if "sequence" not in request or error.code not in UNSUPPORTED_CODES:
             raise
     result = await send({name: value for name, value in request.items() if name not in ("sequence", "reason")})
-    lease.is_ordered = False  # only now, because another field may have been invalid
+    lease.level = 0  # only now, because another field may have been invalid
     return result
 
 
@@ -47,9 +46,8 @@ class Leases:
         self._runtime = runtime
         self._transport = transport
         self._leases: set[Lease] = set()
-        # By TTL in milliseconds, with the time at which each lease is revoked, in ascending order.
-        self._spares: dict[int, collections.deque[tuple[float, Lease]]] = collections.defaultdict(collections.deque)
-        self._spare_timer = Timer(lambda: self.revoke_spares(now()))
+        self._idle = IdleLeases(self._give_up)
+        self._is_closed = False
         self._timer = Timer(self._tick)
 
     async def grant(self, ttl: float, deadline: float, give_up: float = math.inf,
@@ -70,8 +68,9 @@ class Leases:
         sent = now()
         granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline, backoff=backoff)
         lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent, self._transport.login.current,
-                      supports_order(granted))
+                      level_of(granted))
         self._leases.add(lease)
+        self._transport.members.start_renewals()
         self._wake_at(lease.due)
         return lease
 
@@ -121,42 +120,50 @@ class Leases:
         if not lease.has_ended:
             self._runtime.spawn(clean_up(), AtClose.FINISH)
 
-    def keep_spare(self, lease: Lease) -> None:
-        """Delays the revocation after a confirmed release, so that the next lock request needs no grant."""
-        # Without a sequence number, a late copy of the request could revive the claim.
-        if not (lease.claim and lease.claim.order and lease in self._leases):
+    def keep_idle(self, claim: Claim) -> None:
+        """Keeps the lease for the next lock request. The cluster must have confirmed the end of the claim."""
+        lease = claim.lease
+        # Without a sequence number, a late copy of the request could revive the claim. With a pin, a pending request
+        # would be nested in the next hold.
+        if not claim.order or lease.pins or lease not in self._leases or self._is_closed:
             return self.revoke(lease)
         lease.claim, lease.on_change = None, lambda: None
-        self._spares[milliseconds(lease.ttl)].append((end := now() + _SPARE_TIME, lease))
-        self._spare_timer.set_by(end)
+        lease.finished_attempt = claim.attempt if lease.level >= SPARE_LEVEL else 0
+        self._idle.add(lease)
 
-    def take_spare(self, ttl: float) -> Lease | None:
-        """Returns the most recent spare, so that the surplus of a burst is revoked."""
-        spares = self._spares.get(milliseconds(ttl))
-        while spares:
-            _, lease = spares.pop()
-            if (lease.safe_for() > lease.ttl / 2 and lease.login == self._transport.login.current
-                    and lease.is_ordered and lease.sequence < _MAX_ACQUISITIONS):
-                return lease
-            self.revoke(lease)
-        return None
+    def take_idle(self, ttl: float) -> Lease | None:
+        lease, members = self._idle.take(ttl, self._transport.login.current), self._transport.members
+        # After a pause, only the renewals have a connection. They keep it if another lock depends on them.
+        if lease and members.is_pool_empty() and not any(one.claim for one in self._leases):
+            members.pool_renewal_connection()
+        return lease
 
-    def revoke_spares(self, due_by: float = math.inf) -> None:
-        for ttl_ms, spares in list(self._spares.items()):
-            while spares and spares[0][0] <= due_by:
-                self.revoke(spares.popleft()[1])
-            if spares:
-                self._spare_timer.set_by(spares[0][0])
-            else:
-                del self._spares[ttl_ms]
+    def close_idle(self) -> None:
+        self._is_closed = True
+        self._idle.clear()
+
+    def _give_up(self, lease: Lease, is_spare: bool) -> None:
+        """The application must not notice a spare, so its revocation is one quiet attempt that barely delays a close."""
+        if not is_spare:
+            return self.revoke(lease)
+        if not lease.has_ended:
+            self.end(lease)
+            attempt = self._transport.attempt("leases/revoke", {"lease": lease.id}, self._transport.deadline(),
+                                              on_loan=Loan.mute)
+            task = self._runtime.spawn(attempt, AtClose.KEEP)
+            self._runtime.spawn(asyncio.wait([task], timeout=_SPARE_CLOSE_TIME), AtClose.FINISH)
 
     def _wake_at(self, time: float) -> None:
-        self._timer.set_by(min(time, now() + _MAX_TIMER))
+        self._timer.set_by(min(time, now() + MAX_TIMER))
 
     def _tick(self) -> None:
         for lease in [one for one in self._leases if one.guards_lock and not one.safe_for()]:
             self.stop_renewing(lease)
             lease.on_change()
+        for lease in [one for one in self._leases if one.finished_attempt]:
+            # A cluster that ignores `finished` would extend a claim that a restore has revived.
+            if lease.level < SPARE_LEVEL or not lease.safe_for():
+                self._give_up(lease, is_spare=True)
         time = now()
         if any(lease.due <= time for lease in self._leases):
             batch = [lease for lease in self._leases if lease.due <= time + lease.ttl / 6][:_MAX_BATCH]
@@ -168,7 +175,7 @@ class Leases:
             lapses = [time + lease.safe_for() for lease in self._leases if lease.guards_lock]
             self._wake_at(min(lapses + [lease.due for lease in self._leases]))
         else:
-            self._transport.members.round_trip = 0  # No renewal would correct an outlier.
+            self._transport.members.end_renewals()
 
     async def _renew(self, batch: list[Lease], sent: float) -> None:
         """Makes one attempt. A late attempt stays open, because a slow link looks like a hung member."""
@@ -178,6 +185,8 @@ class Leases:
         def track(borrowed: Loan) -> None:
             nonlocal loan
             loan = borrowed
+            if all(lease.finished_attempt for lease in batch):
+                loan.mute()
 
         def try_another_member() -> None:
             if self._retry(batch, sent, 0) and loan:
@@ -195,9 +204,9 @@ class Leases:
                 if lease in self._leases:
                     self._apply(lease, sent, beliefs[index], result, index)
         except HoldfastError as error:
-            if "claims" in request and code_of(error) == "invalid_argument":  # A restore has lowered the level.
+            if "claims" in request and code_of(error) in UNSUPPORTED_CODES:  # A restore has lowered the level.
                 for lease in batch:
-                    lease.is_ordered = False
+                    lease.level = 0
                 pause = 0
         finally:
             timer.cancel()
@@ -227,11 +236,13 @@ class Leases:
             claim.state = ClaimState.LOST
             self.stop_renewing(lease)
             lease.on_change()
+        elif is_lost and is_current:
+            self._give_up(lease, is_spare=True)
         elif not ttl:
             self._schedule(lease, now())
         elif sent > lease.renewed and (lease.safe_for() or not lease.guards_lock):
             self._transport.members.round_trip = now() - sent
-            lease.renewed, lease.ttl, lease.is_ordered = sent, ttl, supports_order(result)
+            lease.renewed, lease.ttl, lease.level = sent, ttl, level_of(result)
             lease.instances, lease.stored_sequence = (int(result[name][index]) if result.get(name) else None
                                                       for name in ("instances", "sequences"))
             # A response supersedes the retries of its attempt, but not a newer regular attempt.

@@ -1,47 +1,34 @@
-"""Holds and releases locks, and observes elections."""
+"""Holds and releases locks and leaderships."""
 from __future__ import annotations
 
 import asyncio
 import math
 import threading
-from collections.abc import Callable, Iterable
-from typing import Optional
+from collections.abc import Callable
 
 from ._acquisition import Acquisition, withdraw
+from ._clock import now
 from ._core import Core, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, code_of, invalid, reason_of
+from ._holders import HolderWatch
 from ._lease_state import Claim, ClaimState
 from ._leases import Send
-from ._model import Json, Leader, TransactionResult, transaction_result
+from ._model import Json, TransactionResult, transaction_result
+from ._nesting import Ownership, disown, enclosing_claims, find_own_hold
+from ._outer_claim import OuterClaim
 from ._reasons import LOST_CONTACT
 from ._runtime import AtClose, Loop, Notifier
-from ._subscription import Feed, Subscription
+from ._terms import check_reentry, locks_of
 from ._transport import Write
-from ._values import callback, flag, milliseconds, names, seconds
+from ._values import callback, flag, seconds
 from ._waiting import Signal
 
 _LOST = "was lost: "
 _REJECTED = _LOST + "the cluster rejected its fencing token"
 _LAPSED = _LOST + "its lease was not renewed in time"
-
-
-def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: float, once: str | None,
-               at_least: float, keep: float | None) -> Json:
-    """Returns the fields of an acquire request that depend on the mode."""
-    flag("shared", shared)
-    if permits is not None and (shared or permits < 1):
-        raise invalid("permits must be at least 1, and cannot be combined with shared")
-    if once == "":
-        raise invalid("once must name a run, such as today's date")
-    terms = {"permits": permits, "also": names("also", also), "delayMs": milliseconds(seconds("delay", delay)),
-             "once": once, "atLeastMs": milliseconds(seconds("at_least", at_least)),
-             "keepMs": None if keep is None else milliseconds(seconds("keep", keep, minimum=1))}
-    terms = {name: value for name, value in terms.items() if value}
-    mode = "permit" if permits else "shared" if shared else "exclusive"
-    # An old member would ignore these terms, but rejects the two special modes.
-    if "atLeastMs" in terms:
-        return {**terms, "mode": "withMinimumHold", "actualMode": mode}
-    return {**terms, "mode": "exclusiveOnTerms" if terms and mode == "exclusive" else mode}
+_OVERDUE = _LOST + "its maximum hold time has passed"
+_OUTER_ENDED = _LOST + "the enclosing hold has ended"
+_GRANT_DELAY = 0.25  # The cluster counts the maximum hold time from the grant, so it can end the lease this much earlier.
 
 
 def _downgrade(claim: Claim) -> Json:
@@ -49,7 +36,7 @@ def _downgrade(claim: Claim) -> Json:
 
 
 class Hold(Resource):
-    """One acquisition of a lock.
+    """One acquisition of a lock. The holds of a re-entered lock share one claim, which the last hold releases.
 
     requested --> held --> released
                    |          ^
@@ -57,22 +44,29 @@ class Hold(Resource):
     """
 
     def __init__(self, core: Core, name: str, terms: Json, ttl: float, wait: float | None, owner: str | None,
-                 on_lost: Callable[[LockLostError], object] | None, loop: Loop | None) -> None:
+                 on_lost: Callable[[LockLostError], object] | None, loop: Loop | None, *,
+                 reentrant: bool = False, outlast_outages: bool = False) -> None:
         super().__init__(core)
         if not isinstance(name, str):
             raise invalid(f"the name of a lock must be str, not {type(name).__name__}")
+        if flag("reentrant", reentrant) and "once" in terms:
+            raise invalid("once cannot be combined with reentrant, because a run is granted only once")
         self.name = name
+        self.ownership: Ownership | None = None
         self.claim: Claim | None = None  # set when the lock is acquired
         self.is_released = False  # set by the application's thread, before the release is sent
         self.on_signal: Callable[[], object] | None = None  # a front end's hook, called on the I/O thread
         self.stop_event: threading.Event | None = None  # ends the waits of the blocking front end
-        self._acquisition = Acquisition(core, {**terms, "lock": name, "owner": owner or core.owner},
-                                        seconds("ttl", ttl, minimum=0.1),
-                                        math.inf if wait is None else seconds("wait", wait))
+        self._terms = {**terms, "lock": name, "owner": owner or core.owner}
+        self._acquisition = Acquisition(core, self._terms, seconds("ttl", ttl, minimum=0.1),
+                                        math.inf if wait is None else seconds("wait", wait),
+                                        flag("outlast_outages", outlast_outages))
+        self._enclosing = enclosing_claims(core)
+        own_hold = find_own_hold(core, locks_of(self._terms)) if reentrant else None
+        self._peers: list[Hold] = own_hold._peers if own_hold else []  # the open holds of the claim, which share this list
         self._on_lost = callback("on_lost", on_lost)
         self._loop = loop
         self._loss = ""
-        self._is_loss_logged = False
         self._is_held = False
         self._is_signalled = False
         self._is_stopped = False
@@ -111,16 +105,19 @@ class Hold(Resource):
         """Records the end of the work. A lease that lapses later has harmed nothing."""
         self._loss = self._find_loss()
         self.is_released, self.guard = True, None
+        disown(self)
 
     def _find_loss(self) -> str:
         if self.core.runtime.is_inherited:
             return "belongs to the parent process"
         if self._loss or self.is_released or not (claim := self.claim):
             return self._loss
-        if claim.state is ClaimState.LOST:
-            return _REJECTED
-        if claim.lease.safe_for():
+        if claim.state is not ClaimState.LOST and claim.lease.safe_for():
             return ""
+        if now() >= claim.hold_end - _GRANT_DELAY:
+            return _OVERDUE
+        if claim.state is ClaimState.LOST:
+            return _OUTER_ENDED if isinstance(claim, OuterClaim) else _REJECTED
         return _LOST + "its lease has ended" if claim.lease.has_ended else _LAPSED
 
     @property
@@ -132,32 +129,56 @@ class Hold(Resource):
     async def _open(self, deadline: float) -> None:
         if self._is_stopped:
             return
-        self._opening = asyncio.current_task()
-        try:
-            self.claim = await self._acquisition.run(deadline)
-        finally:
-            self._opening = None
-        self.claim.lease.on_change, self._is_held = self._check_lease, True
-        self.core.leases.monitor(self.claim.lease)
+        self.claim = self._reenter() if self._peers else await self._acquire(deadline)
+        self._enclosing.clear()  # Otherwise overlapping holds would form an endless chain of references.
+        self._peers.append(self)
+        self._is_held = True
         self.core.resources.add(self)
         self.core.held_locks.add(self)
 
+    def _reenter(self) -> Claim:
+        claim = self._peers[0]._held_claim()
+        check_reentry(claim.terms, claim.is_downgrading or claim.is_downgraded, self._terms)
+        return claim
+
+    async def _acquire(self, deadline: float) -> Claim:
+        for outer in self._enclosing:
+            if outer.state is ClaimState.HELD and outer.lease.safe_for():
+                self._acquisition.nest_in(outer)
+        self._opening = asyncio.current_task()
+        try:
+            claim = await self._acquisition.run(deadline)
+        finally:
+            self._opening = None
+        claim.lease.on_change = self._check_lease
+        self.core.leases.monitor(claim.lease)
+        return claim
+
     def _check_lease(self) -> None:
-        if not self.is_released and (reason := self._find_loss()):
-            self._lose(reason)
+        for hold in self._peers:
+            if not hold.is_released and (reason := hold._find_loss()):
+                hold._lose(reason)
+                return
 
     def _lose(self, reason: str = _REJECTED) -> LockLostError:
-        self._loss = self._loss or reason
-        self._log_loss()
-        if self.claim and self._is_held:  # After a release, the lease may guard another lock.
-            self.core.leases.stop_renewing(self.claim.lease)
-        self._signal()
-        self._forget()
+        if self._is_held:  # After a release, the lease may guard another lock.
+            self._stop_renewing()
+        for hold in self._peers if self in self._peers else [self]:
+            hold._loss = hold._loss or reason
+            hold._log_loss()
+            hold._signal()
+            hold._forget()
         return self.loss()
 
+    def _stop_renewing(self) -> None:
+        if isinstance(self.claim, OuterClaim):
+            self.claim.stop_following()
+        elif self.claim:
+            self.core.leases.stop_renewing(self.claim.lease)
+
     def _log_loss(self) -> None:
-        if self._loss.startswith(_LOST) and not self._is_loss_logged:
-            self._is_loss_logged = True
+        if self._loss.startswith(_LOST) and self.claim and not self.claim.is_loss_logged:
+            self.claim.is_loss_logged = True
             self.core.runtime.warn(f"lost the lock {self.name!r}: {self._loss.removeprefix(_LOST)}")
 
     def _signal(self) -> None:
@@ -213,6 +234,9 @@ class Hold(Resource):
 
     async def downgrade(self, deadline: float) -> None:
         claim = self._held_claim()
+        if len(self._peers) > 1 or isinstance(claim, OuterClaim):
+            raise invalid(f"lock {self.name!r} cannot be downgraded while a reentrant request or an enclosing command "
+                          "shares its token")
         write = Write(is_ambiguous=claim.is_downgrading)
         claim.is_downgrading = True
         await self._finish_downgrade(claim, deadline, write)
@@ -222,22 +246,34 @@ class Hold(Resource):
         if claim.is_downgrading:
             try:
                 result = await self.core.transport.call("locks/downgrade", _downgrade(claim), deadline, write)
-                claim.token, claim.is_downgrading = int(result["token"]), False
+                claim.token, claim.is_downgrading, claim.is_downgraded = int(result["token"]), False, True
             except RejectedError as error:
                 claim.is_downgrading = not write or write.is_ambiguous
                 raise self._lose_if_rejected(error) from None
 
+    def _leave(self) -> None:
+        self._is_stopped = self.is_released = True
+        self._changed.notify()
+        disown(self)
+        if self in self._peers:
+            self._peers.remove(self)
+            for hold in self._peers:
+                hold.failure = hold.failure or self.failure
+
     def abandon(self) -> None:
         if self._is_stopped:
             return
-        self._is_stopped = self.is_released = True
-        self._changed.notify()
+        self._leave()
         self._forget()
         if self._opening:
             self._opening.cancel()
-        elif self.claim and self._loss:  # Cancelling the claim would skip the lock delay.
+        if not self.claim or self._peers:
+            return
+        if self._loss == _OVERDUE or isinstance(self.claim, OuterClaim):  # The cluster or the outer holder ends the claim.
+            self._stop_renewing()
+        elif self._loss:  # Cancelling the claim would skip the lock delay.
             self.core.leases.revoke(self.claim.lease, reason=LOST_CONTACT if self._loss == _LAPSED else None)
-        elif self.claim:
+        else:
             withdraw(self.core, self.claim)
 
     def on_dropped(self) -> None:
@@ -266,12 +302,12 @@ class Hold(Resource):
     def _stop_holding(self) -> Claim | None:
         """Returns the claim if the caller must send the release."""
         self._log_loss()  # The application's thread may have noticed the loss first.
-        if self._is_stopped or self._loss == _LAPSED or not (self._is_held and self.claim):
+        is_last = self._peers == [self] and not isinstance(self.claim, OuterClaim)
+        if not (is_last and self._is_held and self.claim) or self._loss in (_LAPSED, _OVERDUE):
             self.abandon()
             return None
-        self._is_stopped = self.is_released = True
+        self._leave()
         self.claim.state = ClaimState.RELEASING
-        self._changed.notify()
         return self.claim
 
     async def _send_release(self, claim: Claim, deadline: float) -> None:
@@ -280,7 +316,7 @@ class Hold(Resource):
             token = (await send("locks/downgrade", _downgrade(claim)))["token"] if claim.is_downgrading else claim.token
             await send("locks/release", {**request, "token": token})
 
-        request: Json = {"lock": self.name, "successor": self._successor, **claim.lease.reason_field(self.failure)}
+        request: Json = {"lock": claim.lock, "successor": self._successor, **claim.lease.reason_field(self.failure)}
         write, must_repeat, is_confirmed = Write(), False, False
         try:
             await self._finish_downgrade(claim, deadline)
@@ -293,8 +329,8 @@ class Hold(Resource):
             if not (is_copy and claim.lease.safe_for()):
                 raise self._lose() from None
         finally:
-            if is_confirmed and not self.core.is_closed:
-                self.core.leases.keep_spare(claim.lease)
+            if is_confirmed:
+                self.core.leases.keep_idle(claim)
             else:
                 self.core.leases.revoke(claim.lease, repeat if must_repeat else None)
             self._forget()
@@ -305,15 +341,19 @@ class Candidacy(Hold):
 
     is_asked_to_resign = False
     on_resign: Callable[[], object] | None = None
-    _watch: _ElectionWatch | None = None
+    _watch: HolderWatch | None = None
 
     def is_interrupted(self) -> bool:
         return self.is_asked_to_resign
 
     async def _open(self, deadline: float) -> None:
         await super()._open(deadline)
-        self._watch = _ElectionWatch(self.core, self.name, self._on_holder)
+        self._watch = HolderWatch(self.core, self.name, self._on_holders)
         self._watch.start()
+
+    def _on_holders(self, holders: list[Json], _revision: int) -> None:
+        for holder in holders:
+            self._on_holder(holder)
 
     def _on_holder(self, holder: Json) -> None:
         if int(holder["token"]) == self.token and holder["askedToResign"]:
@@ -327,52 +367,3 @@ class Candidacy(Hold):
         if self._watch:
             self._watch.stop()
         super()._forget()
-
-
-def _holders(result: Json) -> list[Json]:
-    return [holder for lock in result["locks"] for holder in lock["holders"]]
-
-
-def _leader_from(result: Json) -> Leader | None:
-    return next((Leader(one["value"], one["owner"], int(one["token"])) for one in _holders(result)), None)
-
-
-def _election(name: str) -> Json:
-    if not name:
-        raise invalid("the name of an election must not be empty")
-    return {"lock": name, "holdersOnly": True}
-
-
-async def leader(core: Core, name: str, deadline: float) -> Leader | None:
-    return _leader_from(await core.transport.call("locks/inspect", _election(name), deadline))
-
-
-class _ElectionWatch(Subscription):
-    def __init__(self, core: Core, name: str, on_holder: Callable[[Json], None]) -> None:
-        super().__init__(core)
-        self.is_open = True
-        self._name = name
-        self._on_holder = on_holder
-
-    def request(self) -> Json:
-        return {"locks": _election(self._name)}
-
-    def on_event(self, name: str, event: Json, size: int) -> None:
-        for holder in _holders(event) if name == "locks" else ():
-            self._on_holder(holder)
-
-
-class LeaderFeed(Feed[Optional[Leader]]):
-    def __init__(self, core: Core, name: str) -> None:
-        super().__init__(core)
-        self._request = {"locks": _election(name)}
-        self._last: Leader | None = None
-
-    def request(self) -> Json:
-        return self._request
-
-    def on_event(self, name: str, event: Json, size: int) -> None:
-        if name == "locks" and ((current := _leader_from(event)) != self._last or not self.is_open):
-            self._last = current
-            self.opened()
-            self.deliver([current], size)

@@ -91,7 +91,12 @@ class Loan:
         self.endpoint = endpoint
         self.connection = connection
         self.use = use
+        self.is_muted = False
         self._generation = endpoint.generations[use]
+
+    def mute(self) -> None:
+        """Keeps a failure of this attempt from being reported as an outage."""
+        self.is_muted = True
 
     def is_current(self) -> bool:
         """False if another attempt has left the endpoint since this connection last worked."""
@@ -113,6 +118,7 @@ class Members:
         self._endpoints: dict[tuple[Address, Target], Endpoint] = {}
         self._current: Endpoint | None = None
         self._renewing: Endpoint | None = None  # differs from `_current` after a call has failed to connect
+        self._has_leases = False
         self._late_renewals: set[Loan] = set()  # since a renewal last succeeded
         self._last_failed: Endpoint | None = None
         self._unreachable: set[Endpoint] = set()  # since the last attempt that had a connection
@@ -276,7 +282,7 @@ class Members:
         self._disconnect(endpoint, keeps_renewals=is_silent or (failed_to_connect and loan.use is not Use.RENEWAL))
         if is_silent:
             self._runtime.spawn(self._probe(endpoint))
-        else:
+        elif not loan.is_muted:
             self._outage.record_failure(f"{endpoint}: {error}")
         endpoint.name.refresh()
         self._refresh_unresolved()
@@ -316,15 +322,40 @@ class Members:
         elif loan.use is Use.RENEWAL:
             endpoint.idle_for_renewals = connection
         else:
-            endpoint.idle.append((end := now() + _IDLE_TIME, connection))
-            self._idle_timer.set_by(end)
+            self._pool(endpoint, connection)
+
+    def start_renewals(self) -> None:
+        self._has_leases = True
+
+    def end_renewals(self) -> None:
+        self._has_leases = False
+        self.round_trip = 0  # No renewal would correct an outlier.
+        self.pool_renewal_connection()
+
+    def is_pool_empty(self) -> bool:
+        return not (self._current and self._current.idle)
+
+    def pool_renewal_connection(self) -> None:
+        """Lets calls use the idle connection of the renewals, until a renewal takes a connection from the pool."""
+        if (endpoint := self._current) and (connection := endpoint.idle_for_renewals):
+            endpoint.idle_for_renewals = None
+            self._pool(endpoint, connection)
+
+    def _pool(self, endpoint: Endpoint, connection: Connection) -> None:
+        endpoint.idle.append((end := now() + _IDLE_TIME, connection))
+        self._idle_timer.set_by(end)
 
     def _close_idle(self) -> None:
-        for idle in (endpoint.idle for endpoint in self._endpoints.values()):
-            while idle and idle[0][0] <= now():
-                idle.popleft()[1].close()
-            if idle:
-                self._idle_timer.set_by(idle[0][0])
+        """Keeps one connection if the next renewal will need it."""
+        for endpoint in self._endpoints.values():
+            while endpoint.idle and endpoint.idle[0][0] <= now():
+                _, connection = endpoint.idle.popleft()
+                if self._has_leases and endpoint is (self._renewing or self._current) and not endpoint.idle_for_renewals:
+                    self._renewing, endpoint.idle_for_renewals = endpoint, connection
+                else:
+                    connection.close()
+            if endpoint.idle:
+                self._idle_timer.set_by(endpoint.idle[0][0])
 
     def discovered(self, endpoints: Iterable[str]) -> None:
         addresses = []

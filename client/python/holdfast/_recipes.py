@@ -6,9 +6,10 @@ import threading
 from ._clock import now
 from ._core import Core, Operation
 from ._errors import HoldfastError, LockLostError, UnknownOutcomeError, code_of, invalid, is_transient
-from ._locks import Candidacy, Hold, lock_terms
+from ._locks import Candidacy, Hold
 from ._model import Json, RunOutcome
 from ._runtime import logger
+from ._terms import lock_terms
 from ._waiting import BackgroundBackoff
 
 _HEALTHY_TERM = 1  # A term of this length resets the pause between campaigns.
@@ -101,12 +102,12 @@ def _is_caused_by_outage(error: BaseException | None, depth: int = 0) -> bool:
 
 
 def run_claim(core: Core, name: str, run: str, ttl: float, wait: float | None, owner: str | None,
-              keep: float | None) -> Hold:
+              keep: float | None, at_most: float | None, outlast_outages: bool) -> Hold:
     """The request always queues. Otherwise "lock_held" could also mean that an earlier run still holds the lock."""
     if not isinstance(run, str) or not run:
         raise invalid(f'run must be a non-empty string, such as "2027-01-31", not {run!r}')
-    terms = lock_terms(shared=False, permits=None, also=(), delay=0, once=run, at_least=0, keep=keep)
-    return Hold(core, name, {**terms, "queue": True}, ttl, wait, owner, None, None)
+    terms = lock_terms(shared=False, permits=None, also=(), delay=0, once=run, at_least=0, at_most=at_most, keep=keep)
+    return Hold(core, name, {**terms, "queue": True}, ttl, wait, owner, None, None, outlast_outages=outlast_outages)
 
 
 def outcome_of_failed_claim(error: HoldfastError) -> RunOutcome | None:

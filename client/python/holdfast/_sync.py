@@ -9,12 +9,12 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any, TypeVar, cast, overload
 
-from . import _keys, _locks
+from . import _holders, _keys
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, invalid, rejected
 from ._front import (BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings, BaseValidatedSettings,
                      BaseWatch, Blocking, Handle, deadline_after, instance_json, properties_json, replaces)
-from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
+from ._locks import Candidacy, Hold
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, RunOutcome, Step, TransactionResult,
                      key_range, transaction_json)
 from ._options import Path
@@ -22,8 +22,9 @@ from ._recipes import Campaigns, outcome_of_failed_claim, run_claim
 from ._services import InstanceListener, Registrar, ServiceView
 from ._settings import Snapshot, ValidatedSnapshot
 from ._subscription import Feed
+from ._terms import lock_terms
 from ._validation import ValidatedView
-from ._values import callback, require_function, seconds
+from ._values import callback, flag, require_function, seconds
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Resource)
@@ -56,6 +57,7 @@ def _run(operation: Operation[T], stop: threading.Event | None = None) -> T:
 def _open(handle: H, stop: threading.Event | None = None) -> H:
     try:
         _run(handle._opening(), stop)
+        handle._adopt()
         return handle
     except BaseException:
         handle._resource.core.runtime.post(handle._resource.abandon)
@@ -339,9 +341,10 @@ class Client(BaseClient, Blocking):
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
-             keep: float | None = None, at_least: float = 0, owner: str | None = None,
+             keep: float | None = None, at_least: float = 0, at_most: float | None = None,
+             reentrant: bool = False, outlast_outages: bool = False, owner: str | None = None,
              on_lost: Callable[[LockLostError], object] | None = None) -> Lock:
-        """Acquires a lock. Locks are not reentrant. docs/guides/locks.md describes the modes.
+        """Acquires a lock. docs/guides/locks.md describes the modes.
 
         ttl: How long the lock stays held after this process dies.
         wait: The longest wait, after which LockBusyError is raised. 0 only tries, and None has no limit.
@@ -353,10 +356,14 @@ class Client(BaseClient, Blocking):
         once: The name of a run, which is granted at most once.
         keep: How long the cluster remembers the run, from 1 s to the default of 30 days. Needs feature level 12.
         at_least: How long the lock stays taken after the grant, even if it is released.
+        at_most: The lock is lost after this time, and is free when its lease has expired. Needs feature level 13.
+        reentrant: If this thread or task holds the lock, share that hold and its token. The last release frees it.
+        outlast_outages: Keep trying for `wait` instead of `timeout` if no member responds.
         on_lost: Called when the work must stop.
         """
-        terms = lock_terms(shared, permits, also, delay, once, at_least, keep)
-        return _open(Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, None)))
+        terms = lock_terms(shared, permits, also, delay, once, at_least, at_most, keep)
+        return _open(Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, None,
+                                     reentrant=reentrant, outlast_outages=outlast_outages)))
 
     def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
                  owner: str | None = None, on_lost: Callable[[LockLostError], object] | None = None,
@@ -405,7 +412,9 @@ class Client(BaseClient, Blocking):
         return None
 
     def run_once(self, name: str, run: str, job: Callable[[Lock], object], *, ttl: float = 10,
-                 wait: float | None = None, owner: str | None = None, keep: float | None = None) -> RunOutcome:
+                 wait: float | None = None, owner: str | None = None, keep: float | None = None,
+                 at_most: float | None = None, outlast_outages: bool = False,
+                 raise_if_lost: bool = False) -> RunOutcome:
         """Runs `job` under the lock `name`, unless a client has already claimed `run`. A failed job is not repeated.
 
         Returns "ran", "claimed_elsewhere", or "unknown" if a lost response may have claimed the run for this
@@ -413,11 +422,15 @@ class Client(BaseClient, Blocking):
 
         wait: The longest wait for an earlier run that still holds the lock, after which LockBusyError is raised.
         keep: How long the cluster remembers the run, from 1 s to the default of 30 days. Needs feature level 12.
+        at_most, outlast_outages: The same as in `lock()`.
+        raise_if_lost: Raise LockLostError instead of returning "ran" if the lock was lost during the job.
         """
         require_function("job", job, "the lock")
         _reject_coroutine_function("job", job)
+        flag("raise_if_lost", raise_if_lost)
+        hold = run_claim(self._core, name, run, ttl, wait, owner, keep, at_most, outlast_outages)
         try:
-            lock = _open(Lock(self, run_claim(self._core, name, run, ttl, wait, owner, keep)))
+            lock = _open(Lock(self, hold))
         except HoldfastError as error:
             if outcome := outcome_of_failed_claim(error):
                 return outcome
@@ -426,15 +439,17 @@ class Client(BaseClient, Blocking):
             lock._supervise("job", job)
         finally:
             lock._release_quietly()
+        if raise_if_lost and hold.was_lost:
+            raise hold.loss()
         return "ran"
 
     def leader(self, name: str) -> Leader | None:
         core = self._core
-        return _run(Operation(core, partial(_locks.leader, core, name)))
+        return _run(Operation(core, partial(_holders.leader, core, name)))
 
     def observe(self, name: str) -> Watch[Leader | None]:
         """Delivers the current leader, and then each change. A short leadership may be skipped."""
-        return _open(Watch(self, LeaderFeed(self._core, name)))
+        return _open(Watch(self, _holders.LeaderFeed(self._core, name)))
 
     def register(self, service: str, *, id: str, address: str, port: int, ttl: float = 10, weight: int = 1,
                  tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,

@@ -170,13 +170,14 @@ class Transport:
             if needs_slot:
                 self._slots.release()
 
-    async def attempt(self, method: str, request: Json, deadline: float) -> Json:
+    async def attempt(self, method: str, request: Json, deadline: float,
+                      on_loan: Callable[[Loan], None] | None = None) -> Json:
         async def exchange(loan: Loan, token: str) -> Json:
             await _start(loan.connection, method, _encode(request, deadline - now()), token, deadline)
             return _decode(await loan.connection.read_body(deadline))
 
         use = Use.RENEWAL if method == "leases/keepAlive" else Use.CALL
-        return await self._authenticated(exchange, deadline, method == "auth/logIn", use)
+        return await self._authenticated(exchange, deadline, method == "auth/logIn", use, on_loan)
 
     async def renew(self, request: Json, late: float, limit: float, on_loan: Callable[[Loan], None]) -> Json:
         """Makes one attempt. The member has `late` seconds. A new connection and the response each have `limit`."""

@@ -12,23 +12,25 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable,
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
-from . import _keys, _locks
+from . import _holders, _keys
 from ._core import Call, Core, Operation, Resource
 from ._errors import HoldfastError, LockLostError, RejectedError, invalid
 from ._front import (ONE_BLOCK, Asynchronous, BaseClient, BaseLock, BaseRegistration, BaseResolver, BaseSettings,
                      BaseValidatedSettings, BaseWatch, Handle, deadline_after, instance_json, misuse,
                      properties_json, replaces)
-from ._locks import Candidacy, Hold, LeaderFeed, lock_terms
+from ._locks import Candidacy, Hold
 from ._model import (Compare, Data, Entry, Health, Leader, Listing, Revision, RunOutcome, Step, TransactionResult,
                      key_range, transaction_json)
+from ._nesting import act_for, current_worker
 from ._options import Path
 from ._recipes import Campaigns, outcome_of_failed_claim, run_claim
 from ._runtime import Loop, logger
 from ._services import InstanceListener, Registrar, ServiceView
 from ._settings import Snapshot, ValidatedSnapshot
 from ._subscription import Feed
+from ._terms import lock_terms
 from ._validation import ValidatedView
-from ._values import callback, require_function, seconds
+from ._values import callback, flag, require_function, seconds
 from ._waiting import settle
 
 __all__ = ["Client", "Leadership", "Lock", "Opening", "Registration", "Resolver", "Settings", "ValidatedSettings",
@@ -94,6 +96,7 @@ class Opening(Coroutine[Any, Any, H], Asynchronous):
         handle = create(asyncio.get_running_loop())
         try:
             await _run(handle._opening())
+            handle._adopt()
             return handle
         except BaseException:
             handle._resource.core.runtime.post(handle._resource.abandon)
@@ -192,6 +195,7 @@ class Lock(BaseLock, _Closing[Hold]):
         The work has its own task, so it cannot swallow the caller's cancellation or confuse it with the signal.
         """
         async def run() -> T:
+            act_for(caller)
             try:
                 result = work(self)
                 return cast(T, await result if inspect.isawaitable(result) else result)
@@ -201,6 +205,7 @@ class Lock(BaseLock, _Closing[Hold]):
                 raise
 
         cancellation: asyncio.CancelledError | None = None
+        caller = current_worker()
         task = asyncio.create_task(run())
         block = _Block(task)
         self._resource.on_signal = block.interrupt
@@ -381,10 +386,12 @@ class Client(BaseClient, Asynchronous):
 
     def lock(self, name: str, *, ttl: float = 10, wait: float | None = None, shared: bool = False,
              permits: int | None = None, also: Iterable[str] = (), delay: float = 0, once: str | None = None,
-             keep: float | None = None, at_least: float = 0, owner: str | None = None,
+             keep: float | None = None, at_least: float = 0, at_most: float | None = None,
+             reentrant: bool = False, outlast_outages: bool = False, owner: str | None = None,
              on_lost: Callable[[LockLostError], object] | None = None) -> Opening[Lock]:
-        terms = lock_terms(shared, permits, also, delay, once, at_least, keep)
-        return Opening(lambda loop: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, loop)))
+        terms = lock_terms(shared, permits, also, delay, once, at_least, at_most, keep)
+        return Opening(lambda loop: Lock(self, Hold(self._core, name, terms, ttl, wait, owner, on_lost, loop,
+                                                    reentrant=reentrant, outlast_outages=outlast_outages)))
 
     def campaign(self, name: str, value: str, *, ttl: float = 10, wait: float | None = None,
                  owner: str | None = None, on_lost: Callable[[LockLostError], object] | None = None,
@@ -423,11 +430,15 @@ class Client(BaseClient, Asynchronous):
                 await leadership._release_quietly()
 
     async def run_once(self, name: str, run: str, job: Callable[[Lock], Awaitable[object]], *, ttl: float = 10,
-                       wait: float | None = None, owner: str | None = None, keep: float | None = None) -> RunOutcome:
+                       wait: float | None = None, owner: str | None = None, keep: float | None = None,
+                       at_most: float | None = None, outlast_outages: bool = False,
+                       raise_if_lost: bool = False) -> RunOutcome:
         """A loss of the lock cancels the job, and this call then raises LockLostError."""
         require_function("job", job, "the lock")
+        flag("raise_if_lost", raise_if_lost)
+        hold = run_claim(self._core, name, run, ttl, wait, owner, keep, at_most, outlast_outages)
         try:
-            lock = await Opening(lambda _: Lock(self, run_claim(self._core, name, run, ttl, wait, owner, keep)))
+            lock = await Opening(lambda _: Lock(self, hold))
         except HoldfastError as error:
             if outcome := outcome_of_failed_claim(error):
                 return outcome
@@ -436,14 +447,16 @@ class Client(BaseClient, Asynchronous):
             await lock._supervise(job)
         finally:
             await lock._release_quietly()
+        if raise_if_lost and hold.was_lost:
+            raise hold.loss()
         return "ran"
 
     async def leader(self, name: str) -> Leader | None:
         core = self._core
-        return await _run(Operation(core, partial(_locks.leader, core, name)))
+        return await _run(Operation(core, partial(_holders.leader, core, name)))
 
     def observe(self, name: str) -> Opening[Watch[Leader | None]]:
-        return Opening(lambda _: Watch(self, LeaderFeed(self._core, name)))
+        return Opening(lambda _: Watch(self, _holders.LeaderFeed(self._core, name)))
 
     def register(self, service: str, *, id: str, address: str, port: int, ttl: float = 10, weight: int = 1,
                  tags: Iterable[str] = (), metadata: Mapping[str, str] | None = None,

@@ -1,7 +1,8 @@
 # Debian installs h11, setuptools, and the web servers and HTTP libraries for its own Python.
 set(Python3_EXECUTABLE /usr/bin/python3)
 
-set(files package fork lifetime interrupts safety interface misuse failures sharing renewals timing web_servers recipes failure_reasons routing transports)
+set(files package fork lifetime interrupts safety interface misuse failures sharing renewals timing lock_timing ownership
+    web_servers recipes failure_reasons routing transports)
 holdfast_process_tests("sdk python only" ${files})
 list(TRANSFORM files PREPEND "sdk python only: ")
 set_tests_properties(${files} PROPERTIES LABELS sdk)

@@ -2,6 +2,7 @@
 import asyncio
 import collections
 import contextlib
+import contextvars
 import ctypes
 import inspect
 import json
@@ -77,6 +78,7 @@ class Adapter:
         self.client = None
         self.handles = {}
         self.finishes = {}
+        self.inboxes = {}  # by the handle of a lock, for the requests that its thread or task makes
 
     async def serve(self, request):
         try:
@@ -169,7 +171,8 @@ class Adapter:
             return self.client.campaign(request["name"], request["value"], ttl=request["ttl_ms"] / 1000, **callbacks,
                                         on_resign=lambda: emit(handle=request["id"], event="asked_to_resign"))
         options = arguments(request, ttl="ttl_ms", wait="wait_ms", shared="shared", permits="permits", also="also",
-                            delay="delay_ms", once="once", keep="keep_ms", at_least="at_least_ms")
+                            delay="delay_ms", once="once", keep="keep_ms", at_least="at_least_ms", at_most="at_most_ms",
+                            reentrant="reentrant", outlast_outages="outlast_outages")
         return self.client.lock(request["name"], **options | ({"wait": 0} if request.get("try") else {}), **callbacks)
 
     async def campaign(self, request):
@@ -177,7 +180,7 @@ class Adapter:
 
     async def run_once(self, request):
         job, options = partial(self.work, request["id"]), arguments(request, ttl="ttl_ms", wait="wait_ms", keep="keep_ms")
-        return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, **options))}
+        return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, raise_if_lost=True, **options))}
 
     async def finish(self, request):
         self.finishes[request["handle"]].put_nowait(request)
@@ -335,7 +338,23 @@ class SyncAdapter(Adapter):
                 self.interruptions[request["id"]] = Interruption()
             elif request["op"] == "lead":
                 self.interruptions[request["id"]] = threading.Event()
-            self.start(self.serve(request))
+            if "inside" in request:
+                self.inboxes[request["id"]] = inbox = self.inboxes[request["inside"]]
+                inbox.put(request)
+            else:
+                self.start(self.serve_locks(request) if request["op"] in ("lock", "campaign") else self.serve(request))
+
+    async def serve_locks(self, request):
+        """Keeps the thread for nested requests, until its locks have been released."""
+        self.inboxes[request["id"]] = inbox = queue.SimpleQueue()
+        await self.serve(request)
+        held = {request["id"]} & self.handles.keys()
+        while held:
+            if (request := inbox.get()).get("op") == "lock":
+                await self.serve(request)
+                held |= {request["id"]} & self.handles.keys()
+            else:
+                held.discard(request["handle"])
 
     def complete(self, coroutine):
         with contextlib.suppress(StopIteration):
@@ -391,6 +410,7 @@ class SyncAdapter(Adapter):
     async def leave(self, request):
         handle = self.handles[request["handle"]]
         if isinstance(handle, holdfast.Lock):
+            self.inboxes[request["handle"]].put(request)
             handle.__exit__(None, None, None)
         else:
             handle.close()
@@ -404,6 +424,7 @@ class AsyncAdapter(Adapter):
         super().__init__()
         self.tasks = set()
         self.blocks = {}
+        self.contexts = {}
 
     def run(self):
         self.loop = asyncio.new_event_loop()
@@ -431,26 +452,42 @@ class AsyncAdapter(Adapter):
             consume(item)
 
     async def lock(self, request):
-        handle, granted, leave = request["id"], self.loop.create_future(), asyncio.Event()
+        """A nested request runs in a child task of its holder. Only the holder's own task can re-enter."""
+        handle, granted, inbox = request["id"], self.loop.create_future(), asyncio.Queue()
+        context = self.contexts[request["inside"]] if "inside" in request else contextvars.Context()
+        if request.get("reentrant") and "inside" in request:
+            self.contexts[handle], self.inboxes[handle] = context, self.inboxes[request["inside"]]
+            self.inboxes[handle].put_nowait(self.reenter(request, granted))
+            return await granted
 
         async def block():
             async with self.acquire(request) as lock:
-                self.handles[handle] = lock
+                self.handles[handle], self.inboxes[handle], self.contexts[handle] = lock, inbox, contextvars.copy_context()
                 granted.set_result({"token": lock.token})
                 cancellation = None
-                while not leave.is_set():
+                while True:
                     try:
-                        await leave.wait()
+                        while reentry := await inbox.get():
+                            await reentry
+                        break
                     except asyncio.CancelledError as error:
                         cancellation = error
                         emit(handle=handle, event="interrupted")
                 if cancellation:
                     raise cancellation
 
-        task = self.start(block())
-        self.blocks[handle] = task, leave
+        task = context.run(self.start, block())
+        self.blocks[handle] = task, inbox
         await asyncio.wait([task, granted], return_when=asyncio.FIRST_COMPLETED)
         return granted.result() if granted.done() else task.result()
+
+    async def reenter(self, request, granted):
+        handle = request["id"]
+        try:
+            self.handles[handle] = await self.acquire(request, on_lost=lambda _: emit(handle=handle, event="interrupted"))
+            granted.set_result({"token": self.handles[handle].token})
+        except holdfast.HoldfastError as error:
+            granted.set_exception(error)
 
     async def cancel(self, request):
         self.blocks[request["handle"]][0].cancel()
@@ -475,9 +512,10 @@ class AsyncAdapter(Adapter):
 
     async def leave(self, request):
         if request["handle"] not in self.blocks:
-            return await self.handles[request["handle"]].close()
-        task, leave = self.blocks[request["handle"]]
-        leave.set()
+            handle = self.handles[request["handle"]]
+            return await (handle.release() if isinstance(handle, holdfast.aio.Lock) else handle.close())
+        task, inbox = self.blocks[request["handle"]]
+        inbox.put_nowait(None)
         with contextlib.suppress(asyncio.CancelledError):
             await task
 

@@ -47,21 +47,20 @@ class Interface(SdkCase):
             self.assertTrue(lock.transact([]).succeeded)
         self.assertEqual(self.claims("holders"), [])
 
-    def test_a_lock_in_a_loop_reuses_its_lease_and_revokes_it_afterward(self):
+    def test_a_lock_in_a_loop_reuses_its_lease_and_closing_revokes_it(self):
         client, before = self.connect(), self.leases()
-        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+        with mock.patch("holdfast._idle_leases._IDLE_TIME", 600):
             with client.lock(self.name):
                 first, = self.claims("holders")
             with client.lock(self.name), client.lock(self.name + "/other"):
                 self.assertEqual([holder["lease"] for holder in self.claims("holders")], [first["lease"]])
                 self.assertEqual(len(self.leases() - before), 2)
         client.close()
-        self.connect().lock(self.name).release()
         self.await_no_leases_except(before)
 
     def test_a_minimum_hold_outlasts_the_reuse_of_its_lease(self):
         client = self.connect()
-        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+        with mock.patch("holdfast._idle_leases._IDLE_TIME", 600):
             with client.lock(self.name, at_least=600):
                 leases = self.leases()
             self.assertRaises(holdfast.LockBusyError, client.lock, self.name, wait=0)
@@ -70,7 +69,7 @@ class Interface(SdkCase):
 
     def test_a_lock_that_was_free_before_is_awaited_when_it_is_busy(self):
         client = self.connect()
-        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+        with mock.patch("holdfast._idle_leases._IDLE_TIME", 600):
             client.lock(self.name).release()
         other = self.connect().lock(self.name)
         releaser = threading.Thread(target=lambda: (eventually(lambda: self.claims("queue"), "a waiter"), other.release()))
@@ -81,7 +80,7 @@ class Interface(SdkCase):
 
     def test_a_spare_lease_that_an_operator_has_revoked_is_replaced(self):
         client = self.connect()
-        with mock.patch("holdfast._leases._SPARE_TIME", 600):
+        with mock.patch("holdfast._idle_leases._IDLE_TIME", 600):
             with client.lock(self.name, ttl=600):
                 revoked, = self.claims("holders")
             self.api("leases/revoke", lease=revoked["lease"])

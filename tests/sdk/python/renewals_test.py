@@ -48,7 +48,7 @@ class RenewalCase(unittest.TestCase):
         self.enterContext(mock.patch("time.clock_gettime", lambda clock: real(clock) + self.offset))
         self.enterContext(mock.patch("holdfast._leases._MAX_LATE_TIME", 600))
         self.enterContext(mock.patch("holdfast._leases._MAX_RENEWAL_TIME", 600))
-        self.enterContext(mock.patch("holdfast._leases._SPARE_TIME", 600))
+        self.enterContext(mock.patch("holdfast._idle_leases._IDLE_TIME", 600))
         self.warning = self.enterContext(mock.patch("holdfast._runtime.logger.warning"))
         self.member = FakeMember(self)
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())

@@ -86,7 +86,7 @@ class Claims(FakeCase):
             del self.member.methods["locks/release"]
             exchange.reject(504, "unknown")
 
-        self.enterContext(mock.patch("holdfast._leases._SPARE_TIME", 600))
+        self.enterContext(mock.patch("holdfast._idle_leases._IDLE_TIME", 600))
         self.member.methods["locks/enqueue"] = lambda _: {"token": 1}
         self.acquire().result(PATIENCE)
         self.member.methods["locks/release"] = fail_once
@@ -101,7 +101,7 @@ class Claims(FakeCase):
         self.assertEqual(self.member.received("streams/watch"), [])
 
     def test_losing_a_released_lock_spares_the_next_lock(self):
-        self.enterContext(mock.patch("holdfast._leases._SPARE_TIME", 600))
+        self.enterContext(mock.patch("holdfast._idle_leases._IDLE_TIME", 600))
         self.member.methods["locks/enqueue"] = lambda _: {"token": 1}
         released = self.client.lock("a", ttl=600)
         released.release()

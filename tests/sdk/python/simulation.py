@@ -7,6 +7,7 @@ import contextlib
 import functools
 import itertools
 import json
+import math
 import threading
 import time
 import types
@@ -66,6 +67,7 @@ class Simulation:
     def __init__(self, stack: contextlib.ExitStack, has_boottime: bool = True) -> None:
         self.now = 0.0
         self.wall_clock_offset = 0.0
+        self.level = 12
         self.withheld = {"leases/keepAlive", "streams/watch"}
         self._suspended = 0.0
         self._requests: list[Request] = []
@@ -94,6 +96,10 @@ class Simulation:
         for thread in threading.enumerate():
             if thread.name == "holdfast-callback" and thread.is_alive():
                 thread.join(PATIENCE)
+
+    def run_freely(self) -> None:
+        """Fires the timers until the client's thread ends. Returns immediately."""
+        self._loop.call_soon_threadsafe(setattr, self, "_goal", (math.inf, threading.Event()))
 
     def settle(self) -> None:
         self.advance_to(self.now)
@@ -164,8 +170,8 @@ class Simulation:
 
     def _usual_response(self, request: Request) -> Json:
         if request.method == "leases/grant":
-            return {"lease": next(self._leases), "ttlMs": request.body["ttlMs"], "featureLevel": 12}
+            return {"lease": next(self._leases), "ttlMs": request.body["ttlMs"], "featureLevel": self.level}
         if request.method == "leases/keepAlive":
             grants = self.received("leases/grant")
-            return {"ttlMs": [grants[lease - 1].body["ttlMs"] for lease in request.body["leases"]], "featureLevel": 12}
+            return {"ttlMs": [grants[lease - 1].body["ttlMs"] for lease in request.body["leases"]], "featureLevel": self.level}
         return {"token": 7, "revision": 1}
