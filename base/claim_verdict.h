@@ -10,11 +10,14 @@ namespace holdfast {
 
 /// The feature level from which the cluster judges claims and orders the requests of a lease.
 constexpr std::uint16_t kJudgedClaimsLevel = 12;
+/// The feature level of spare leases, deferred runs and maximum hold times.
+constexpr std::uint16_t kDeferredRunsLevel = 13;
 
 struct ClaimBelief {
   std::uint64_t attempt = 0;    ///< zero: the lease has no claim
   Token token = {};             ///< zero: the application has not received a grant
   bool is_downgrading = false;  ///< a shared hold with a higher token may have replaced `token`
+  bool is_finished = false;     ///< this claim and all earlier claims of the lease have ended
   friend bool operator==(const ClaimBelief&, const ClaimBelief&) = default;
 };
 

@@ -62,6 +62,12 @@ struct Downgrade {
   Token token;  ///< of the exclusive hold
 };
 
+/// Records the run of a holder with Terms::defers_run.
+struct StartRun {
+  std::string lock;
+  Token token;
+};
+
 /// An operator takes a lock from its holders.
 struct Unlock {
   std::string lock;
@@ -70,8 +76,8 @@ struct Unlock {
   Eviction eviction = {};
 };
 
-/// A waiter whose time is over, for the leader to propose its removal. Without a lease: a delay or a minimum
-/// hold time, and the ticket is the token of the former holder.
+/// A waiter whose time is over, for the leader to propose its removal. Without a lease: a delay or a hold
+/// time, and the ticket is the token of the holder or former holder.
 struct OverdueWaiter {
   std::string lock;
   LeaseId lease;
@@ -112,7 +118,8 @@ struct Change {
   bool is_lost = false;
   bool has_failed = false;  ///< kReleased: the holder has reported a failure
   bool is_election = false;
-  UserId user = {};  ///< if `ends_wait`: Waiter::user
+  bool is_overdue = false;  ///< kUnlocked: the maximum hold time has ended
+  UserId user = {};         ///< if `ends_wait`: Waiter::user
   friend bool operator==(const Change&, const Change&) = default;
 };
 

@@ -40,11 +40,14 @@ struct Terms {
   std::vector<LeaseId> inside = {};
   /// The place stays taken for this long after Holder::since, even if the claim ends earlier.
   milliseconds at_least{0};
-  milliseconds keep{0};  ///< of a waiter: how long the record of its run is kept; zero: Runs::kKept
+  milliseconds keep{0};  ///< until the run is recorded: how long to keep the record; zero: Runs::kKept
+  /// A grant after a wait does not record the run. A holder has this flag until it starts the run.
+  bool defers_run = false;
+  milliseconds at_most{0};  ///< the holder is evicted this long after Holder::since; zero: never
   friend bool operator==(const Terms&, const Terms&) = default;
 };
 
-/// An operator's unlock.
+/// An operator's unlock, or the end of a maximum hold time.
 struct Eviction {
   std::string by = {};  ///< empty: there was none
   std::string why = {};
@@ -106,6 +109,12 @@ milliseconds age_of(const auto& claim, ClusterTime now, WallTime wall) {
 /// The part of the minimum hold time that is still to come. A leader change does not extend it.
 inline milliseconds minimum_hold_left(const Holder& holder, ClusterTime now, WallTime wall) {
   return std::max(holder.terms.at_least - age_of(holder, now, wall), milliseconds(0));
+}
+
+/// When to evict the holder. Only cluster time counts, so that a wrong wall clock cannot stop a job.
+inline std::optional<ClusterTime> end_of_maximum_hold(const Holder& holder) {
+  if (holder.terms.at_most == milliseconds(0) || !holder.eviction.by.empty()) return std::nullopt;
+  return later(holder.since, holder.terms.at_most);
 }
 
 /// The waiters of one lock, in order of ticket. Joining, leaving at the front and asking for a position never

@@ -1,5 +1,7 @@
 #include "lock/judgement.h"
 
+#include <algorithm>
+
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 
@@ -23,12 +25,26 @@ bool is_deliverable(const LockTable& locks, const Holder& holder, milliseconds t
   return !is_overdue && !is_restored;
 }
 
+/// A newer claim does not count, because the renewal of an idle lease can cross its next request.
+bool has_claim_up_to(const LockTable& locks, const LockTable::Claims& claims, std::uint64_t attempt) {
+  return std::ranges::any_of(claims, [&](const auto& row) {
+    const auto& [name, claim] = row;
+    return (claim.holds ? locks.find_holder(name, Token(claim.number))->attempt
+                        : locks.find(name)->queue.find(claim.number)->attempt) <= attempt;
+  });
+}
+
 }  // namespace
 
 ClaimVerdict judge_claim(const LockTable& locks, LeaseId lease, const ClaimBelief& belief, milliseconds ttl,
                          ClusterTime now) {
   static const LockTable::Claims kNoClaims;
   const LockTable::Claims* const claims = locks.attached_to(lease);
+  if (belief.is_finished) {
+    const bool is_revived = claims != nullptr && has_claim_up_to(locks, *claims, belief.attempt) &&
+                            !HOLDFAST_SEEDED_BUG(spare_extends_a_revived_claim);
+    return {is_revived ? ClaimStatus::kLost : ClaimStatus::kAbsent};
+  }
   for (const auto& [name, claim] : claims != nullptr ? *claims : kNoClaims) {
     if (claim.holds) {
       const Holder& holder = *locks.find_holder(name, Token(claim.number));

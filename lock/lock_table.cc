@@ -81,14 +81,18 @@ bool is_other_owner(const std::string& owner, const Acquire& acquire, const Lock
 milliseconds hold_after(const Holder& holder, Ending ending, const LockTable::Moment& moment) {
   if (HOLDFAST_SEEDED_BUG(release_ends_the_minimum_hold) && ending == Ending::kReleased) return {};
   if (HOLDFAST_SEEDED_BUG(lost_lease_ends_the_minimum_hold) && ending == Ending::kLost) return {};
-  return ending == Ending::kFreed ? milliseconds(0) : minimum_hold_left(holder, moment.now, moment.wall);
+  // A holder that never started its run has done no work that others should skip.
+  if (ending == Ending::kFreed || holder.terms.defers_run) return {};
+  return minimum_hold_left(holder, moment.now, moment.wall);
 }
 
 /// Of a holder or a waiter.
 bool has_terms_of(const auto& claim, const Acquire& acquire) {
+  // Such a request would take the grant as proof that the run is recorded.
+  if (claim.terms.defers_run && !acquire.terms.defers_run) return false;
   return claim.mode == acquire.mode && claim.terms.permits == acquire.terms.permits &&
          claim.terms.delay == acquire.terms.delay && claim.terms.once == acquire.terms.once &&
-         claim.terms.at_least == acquire.terms.at_least;
+         claim.terms.at_least == acquire.terms.at_least && claim.terms.at_most == acquire.terms.at_most;
 }
 
 }  // namespace
@@ -118,7 +122,9 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
   if (!must_wait) {
     const Token token = next_token(changes);
     for (const std::string& name : names) {
-      grant(name, waiter_of(acquire, name, ticket, moment), token, moment, changes);
+      Waiter claim = waiter_of(acquire, name, ticket, moment);
+      claim.terms.defers_run = false;
+      grant(name, std::move(claim), token, moment, changes);
       changes.back().ends_wait = false;
     }
     return Acquired{token, 0};
@@ -255,7 +261,7 @@ Result<void> LockTable::release(std::string_view name, Token token, const Moment
 void LockTable::time_out(const OverdueWaiter& overdue, const Moment& moment, std::vector<Change>& changes) {
   const Lock* const lock = find(overdue.lock);
   if (lock == nullptr) return;
-  if (!overdue.lease) return time_out_former_holder(overdue.lock, Token(overdue.ticket), moment, changes);
+  if (!overdue.lease) return time_out_holder(overdue.lock, Token(overdue.ticket), moment, changes);
   const Waiter* const waiter = lock->queue.find(overdue.ticket);
   if (waiter == nullptr || waiter->lease != overdue.lease) return;
   if (!waiter->deadline || *waiter->deadline > moment.now) return;
@@ -343,15 +349,21 @@ void LockTable::grant(const std::string& lock, Waiter waiter, Token token, const
                       std::vector<Change>& changes) {
   changes.push_back(change_of_waiter(ChangeType::kGranted, lock, waiter, moment));
   changes.back().token = token;
-  if (!waiter.terms.once.empty())
-    runs_.add({lock, waiter.terms.once}, {waiter.owner, moment.now, waiter.terms.keep});
-  waiter.terms.keep = {};
+  if (!waiter.terms.defers_run || HOLDFAST_SEEDED_BUG(dead_waiter_uses_up_the_run))
+    record_run(lock, waiter.owner, waiter.terms, moment);
   waiter.terms.around = {};
   waiter.terms.inside = {};
   holder_changes_.touch({token, lock}, nullptr);
   load_holder(lock, Holder{waiter.lease, token, waiter.mode, std::move(waiter.owner), waiter.attempt,
                            moment.now, std::move(waiter.terms), waiter.is_joint, moment.wall,
                            moment.keeps_past ? changes.back().lasted : milliseconds(0)});
+}
+
+void LockTable::record_run(const std::string& lock, const std::string& owner, Terms& terms,
+                           const Moment& moment) {
+  if (!terms.once.empty()) runs_.add({lock, terms.once}, {owner, moment.now, terms.keep});
+  terms.keep = {};
+  terms.defers_run = false;
 }
 
 LockTable::Names LockTable::end_hold(std::string_view of, Token token, Ending ending, const Moment& moment,
@@ -398,8 +410,9 @@ void LockTable::record_end(const std::string& name, const Holder& holder, Ending
   changes.back().has_failed = kind == EndReason::Kind::kFailed;
   changes.back().is_election = holder.mode == Mode::kCandidate;
   if (!moment.keeps_past) return;
+  const bool shows_run = moment.has_nesting && !holder.terms.defers_run;
   past_.add({name, holder.token, holder.mode, holder.owner, holder.waited, changes.back().lasted, moment.wall,
-             ending, holder.eviction, moment.has_nesting ? holder.terms.once : std::string(),
+             ending, holder.eviction, shows_run ? holder.terms.once : std::string(),
              moment.reason != nullptr ? *moment.reason : EndReason()});
 }
 

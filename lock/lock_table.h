@@ -73,8 +73,8 @@ class LockTable {
   /// Errors: kNotHolder if that token does not hold the lock (also when nobody does); then nothing changed.
   Result<void> release(std::string_view lock, Token token, const Moment& moment, std::vector<Change>& changes,
                        std::string_view successor = {});
-  /// Removes a waiter whose time is over, or ends a delay; nothing if it holds or left meanwhile, or its
-  /// deadline is still to come.
+  /// Removes a waiter whose time is over, ends a delay, or evicts a holder after its maximum hold time. Does
+  /// nothing if the claim has moved on, or its deadline is still to come.
   void time_out(const OverdueWaiter& waiter, const Moment& moment, std::vector<Change>& changes);
   /// Ends at most `most` claims of a lease that has ended. Returns: how many. Waiters of other dead
   /// leases that a grant passes over on the way are removed too and not counted: each is passed once.
@@ -92,6 +92,9 @@ class LockTable {
   /// Returns: the token of the shared hold, also for a repeated request.
   /// Errors: kNotHolder; kInvalidArgument (a permit or a candidate).
   Result<Token> downgrade(const Downgrade& downgrade, const Moment& moment, std::vector<Change>& changes);
+  /// Succeeds without an effect if the run is already recorded for this holder.
+  /// Errors: kNotHolder; kLockHeld (another holder has started the run); kInvalidArgument (no run).
+  Result<void> start_run(const StartRun& start, const Moment& moment, std::vector<Change>& changes);
   /// Each holder gets a change kUnlocked: its lease must not be renewed. At once, it also ends delays.
   /// Errors: kNotHolder.
   Result<void> unlock(const Unlock& unlock, const Moment& moment, std::vector<Change>& changes);
@@ -116,11 +119,11 @@ class LockTable {
   const ClaimGroups& groups() const { return groups_; }
   /// The lease holds a lock that an operator has unlocked.
   bool is_evicted(LeaseId lease) const;
-  /// The earliest deadline of any waiter or delay.
+  /// The earliest deadline of any waiter, delay or hold time.
   std::optional<ClusterTime> next_deadline() const;
   /// The earliest end of a former holder's minimum hold time by the wall clock.
   std::optional<WallTime> next_wall_deadline() const;
-  /// Waiters and former holders whose deadline is at or before `now` or `wall`, the earliest first.
+  /// Claims and former holders whose deadline is at or before `now` or `wall`, the earliest first.
   std::vector<OverdueWaiter> overdue(ClusterTime now, std::size_t most, WallTime wall = {}) const;
   Token last_token() const { return last_token_; }  ///< of the last grant; the next one is this plus one
   const Runs& runs() const { return runs_; }
@@ -168,6 +171,11 @@ class LockTable {
                  std::vector<Change>& changes);
   void record_end(const std::string& lock, const Holder& holder, Ending ending, const Moment& moment,
                   std::vector<Change>& changes);
+  void record_run(const std::string& lock, const std::string& owner, Terms& terms, const Moment& moment);
+  void evict(const std::string& lock, Token token, const Eviction& eviction, const Moment& moment,
+             std::vector<Change>& changes);
+  void time_out_holder(const std::string& lock, Token token, const Moment& moment,
+                       std::vector<Change>& changes);
   void time_out_former_holder(const std::string& lock, Token token, const Moment& moment,
                               std::vector<Change>& changes);
   void end_delay(const std::string& lock, Token token, const Moment& moment, std::vector<Change>& changes);

@@ -1,8 +1,10 @@
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/seeded_bug.h"
+#include "base/text.h"
 #include "lock/claim_memory.h"
 #include "lock/lock_table.h"
 
@@ -73,6 +75,8 @@ Result<Token> LockTable::downgrade(const Downgrade& downgrade, const Moment& mom
     record_end(name, holder, Ending::kReleased, moment, changes);
     if (HOLDFAST_SEEDED_BUG(downgrade_lets_a_writer_in)) advance({name}, moment, changes);
     holder.terms.at_least = minimum_hold_left(holder, moment.now, moment.wall);
+    if (const auto end = end_of_maximum_hold(holder); end && !HOLDFAST_SEEDED_BUG(downgrade_extends_the_hold))
+      holder.terms.at_most = std::max(*end - moment.now, milliseconds(1));
     holder.token = token;
     holder.mode = Mode::kShared;
     holder.since = moment.now;
@@ -84,6 +88,39 @@ Result<Token> LockTable::downgrade(const Downgrade& downgrade, const Moment& mom
   }
   advance(std::move(names), moment, changes);
   return token;
+}
+
+Result<void> LockTable::start_run(const StartRun& start, const Moment& moment, std::vector<Change>& changes) {
+  const Holder* const holder = find_holder(start.lock, start.token);
+  if (holder == nullptr) return not_holder(start.lock, start.token);
+  if (holder->terms.once.empty()) {
+    return fail(Errc::kInvalidArgument, "the holder of lock \"" + start.lock +
+                                            "\" has no run; name the first lock of a request with once");
+  }
+  if (!holder->terms.defers_run) return {};
+  if (!moment.is_live(holder->lease) || !holder->eviction.by.empty())
+    return fail(Errc::kNotHolder, "lock \"" + start.lock + "\" was lost before its run started");
+  // The holders of a shared lock or a semaphore can have the same run.
+  const Run* const run = runs_.find(start.lock, holder->terms.once, moment.now);
+  if (run != nullptr && !HOLDFAST_SEEDED_BUG(two_holders_start_one_run))
+    return fail(already_run(start.lock, holder->terms.once, run->owner));
+  for (const std::string& name : locks_of(start.lock, {true, start.token.value()}))
+    update_holder(name, start.token, [&](Holder& held) { record_run(name, held.owner, held.terms, moment); });
+  advance({start.lock}, moment, changes);
+  return {};
+}
+
+void LockTable::time_out_holder(const std::string& lock, Token token, const Moment& moment,
+                                std::vector<Change>& changes) {
+  const Holder* const holder = find_holder(lock, token);
+  if (holder == nullptr) return time_out_former_holder(lock, token, moment, changes);
+  const std::optional<ClusterTime> end = end_of_maximum_hold(*holder);
+  if (!end || *end > moment.now) return;
+  const std::size_t before = changes.size();
+  evict(lock, token, {"the maximum hold time", duration_text(holder->terms.at_most)}, moment, changes);
+  for (std::size_t i = before; i < changes.size(); ++i) changes[i].is_overdue = true;
+  if (HOLDFAST_SEEDED_BUG(maximum_hold_frees_the_lock))
+    advance(end_hold(lock, token, Ending::kFreed, moment, changes), moment, changes);
 }
 
 /// The minimum hold time ends by either clock. The lock delay protects a resource, so only cluster time,
@@ -121,13 +158,7 @@ Result<void> LockTable::unlock(const Unlock& unlock, const Moment& moment, std::
   if (holders.empty() && lost.empty()) return not_holder(unlock.lock, unlock.token);
   Names freed{unlock.lock};
   for (const Token token : holders) {
-    for (const std::string& name : locks_of(unlock.lock, {true, token.value()})) {
-      const Holder& holder =
-          update_holder(name, token, [&](Holder& held) { held.eviction = unlock.eviction; });
-      Change& change = changes.emplace_back(change_of(ChangeType::kUnlocked, name, holder, moment));
-      change.by = unlock.eviction.by;
-      change.text = unlock.eviction.why;
-    }
+    evict(unlock.lock, token, unlock.eviction, moment, changes);
     if (!unlock.at_once) continue;
     for (std::string& name : end_hold(unlock.lock, token, Ending::kFreed, moment, changes))
       freed.push_back(std::move(name));
@@ -135,6 +166,20 @@ Result<void> LockTable::unlock(const Unlock& unlock, const Moment& moment, std::
   for (const Token token : lost) end_delay(unlock.lock, token, moment, changes);
   advance(std::move(freed), moment, changes);
   return {};
+}
+
+void LockTable::evict(const std::string& lock, Token token, const Eviction& eviction, const Moment& moment,
+                      std::vector<Change>& changes) {
+  const Claim claim{true, token.value()};
+  for (const std::string& name : locks_of(lock, claim)) {
+    const Holder& holder = update_holder(name, token, [&](Holder& held) {
+      if (const auto end = end_of_maximum_hold(held)) deadlines_.erase({*end, name, claim});
+      held.eviction = eviction;
+    });
+    Change& change = changes.emplace_back(change_of(ChangeType::kUnlocked, name, holder, moment));
+    change.by = eviction.by;
+    change.text = eviction.why;
+  }
 }
 
 const Holder& LockTable::update_holder(const std::string& lock, Token token,

@@ -115,6 +115,8 @@ void LockTable::load_holder(const std::string& name, Holder holder) {
   }
   note_claim(name, holder.lease, {true, token.value()}, holder.is_joint);
   groups_.add(holder);
+  if (const auto end = end_of_maximum_hold(holder))
+    deadlines_.emplace(*end, name, Claim{true, token.value()});
   if (lock.holders.empty()) ++held_;
   lock.holders.insert_or_assign(token, std::move(holder));
 }
@@ -132,6 +134,8 @@ Holder LockTable::unload_holder(const std::string& name, Token token) {
     if (lock.holders.empty()) --held_;
     forget_claim(name, holder.lease);
     groups_.remove(holder);
+    if (const auto end = end_of_maximum_hold(holder))
+      deadlines_.erase({*end, name, Claim{true, token.value()}});
   } else {
     deadlines_.erase({deadline_of(holder), name, Claim{true, token.value()}});
     if (const auto wall = wall_deadline_of(holder)) wall_deadlines_.erase({*wall, name, token});

@@ -114,9 +114,9 @@ std::set<Ticket> find_overtakers(const LockTable& locks, const std::string& lock
 }
 
 const Holder* find_outer_hold(const LockTable& locks, const Acquire& acquire) {
-  // A run name and a minimum hold time are stored with a claim.
+  // A run name and the hold times are stored with a claim.
   if (acquire.mode != Mode::kShared || !acquire.terms.once.empty() ||
-      acquire.terms.at_least > milliseconds(0))
+      acquire.terms.at_least > milliseconds(0) || acquire.terms.at_most > milliseconds(0))
     return nullptr;
   for (const LeaseId lease : acquire.terms.inside) {
     const Holder* const outer = hold_of(locks, acquire.lock, lease);

@@ -17,7 +17,8 @@ namespace holdfast::node {
 struct Grant {
   Token token;
   Revision revision;
-  LeaseId outer_lease = {};  ///< see lock::Acquired
+  LeaseId outer_lease = {};     ///< see lock::Acquired
+  bool is_run_started = false;  ///< the request defers its run, but the holder need not start it
 };
 
 /// The result for a waiter that has left its queue with this change.

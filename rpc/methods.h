@@ -42,7 +42,7 @@ using Request = std::variant<
     // Locks
     AcquireLock, state::CancelAcquire, state::ReleaseLock, ShowLocks, CheckLock, InspectLocks,
     state::Proclaim, state::AskToResign, lock::Unlock, DowngradeLock, WatchClaims, ListHeldKeys, ListRuns,
-    state::ForgetRuns,
+    state::ForgetRuns, lock::StartRun,
     // Services
     state::RegisterInstance, state::DeregisterInstance, state::SetMaintenance, state::MarkInstance,
     ListInstances, ListServices, ResolveService, WatchService,

@@ -190,6 +190,9 @@ interface Leases {
     attempt @0 :UInt64;             # The `attempt` of the claim. 0 means that the lease has no claim.
     token @1 :UInt64;               # The fencing token. 0 means that the application has not received the grant.
     downgrading @2 :Bool;           # True if a downgrade may have replaced the token.
+    finished @3 :Bool;
+    # True if this claim and all earlier claims have ended. If the cluster has one of them, as after a restore, the status is
+    # `lost`. Needs feature level 13.
   }
 
   struct Verdict {
@@ -236,7 +239,8 @@ interface Leases {
     owner @6 :Text;
     # The user who granted the lease, or "(removed users)". Empty if no user did, and in a list that was requested without a page.
     empty @7 :Bool;                 # True if the lease has no keys, instances or lock claims, and is not a write session.
-    unlocked @8 :Bool;              # True if an operator has stopped the renewals of the lease.
+    unlocked @8 :Bool;              # True if an operator or a maximum hold time has stopped the renewals of the lease.
+    spare @9 :Bool;                 # True if the lease is empty after ordered requests. An SDK keeps it for its next lock.
   }
 
   struct LeaseList {
@@ -979,6 +983,12 @@ interface Locks {
   # - prefix: Forgets the runs of locks whose names start with this prefix. Empty selects all locks.
   # - olderThanMs: Forgets only runs that were granted at least this many milliseconds ago.
 
+  startRun @14 (call :Call, lock :Text, token :UInt64) -> (outcome :Outcome(Done));
+  # Records the run of a holder that set `deferRun`. The request fails with `lock_held` if another holder has started the
+  # run. This method is idempotent, and requires feature level 13.
+  # - lock: Required. The `lock` of the lock request.
+  # - token: Required. The fencing token of the grant.
+
   struct RunList {
     # A list of runs.
     runs @0 :List(Run);             # The runs in order of lock, and then of name.
@@ -1052,6 +1062,12 @@ interface Locks {
     keepMs @18 :UInt64;
     # How long the record of the run `once` is kept in milliseconds, from 1 second to 30 days. 0 selects 30 days. Needs feature
     # level 12.
+    deferRun @19 :Bool;
+    # If true, a grant after a wait does not record the run `once`, so a waiter that has died leaves the run to others. The
+    # holder must call `locks/startRun` before its work, unless the grant has `runStarted`. Needs feature level 13.
+    atMostMs @20 :UInt64;
+    # The maximum hold time in milliseconds, counted from the grant. The lease cannot be renewed afterward, and the lock is free
+    # when the lease has expired. 0 sets none. Needs feature level 13.
   }
 
   enum Mode {
@@ -1073,6 +1089,7 @@ interface Locks {
     token @0 :UInt64;               # The fencing token. A later grant of the lock has a higher token.
     revision @1 :UInt64;            # A revision at which the lock is held.
     outerLease @2 :UInt64;          # If not 0, the request is a nested reader that uses this lease's hold and must not release it.
+    runStarted @3 :Bool;            # True if the request has `deferRun`, and its run is already recorded for this holder.
   }
 
   struct LockList {
@@ -1107,7 +1124,7 @@ interface Locks {
     value @5 :Text;                 # The value of an election's leader.
     askedToResign @6 :Bool;         # True if a client has asked this leader to resign.
     successor @7 :Text;             # The successor that the request to resign named.
-    unlockedBy @8 :Text;            # Who called `locks/unlock` for this holder. Empty if no client did.
+    unlockedBy @8 :Text;            # Who called `locks/unlock` for this holder, or "the maximum hold time". Otherwise empty.
     unlockedWhy @9 :Text;           # The reason that was given to `locks/unlock`.
     atLeastMs @10 :UInt64;          # The remaining minimum hold time in milliseconds.
   }
@@ -1152,7 +1169,7 @@ interface Locks {
     heldMs @4 :UInt64;              # The time for which the lock was held in milliseconds.
     endedMs @5 :UInt64;             # The Unix time in milliseconds at which the hold ended.
     ending @6 :Ending;              # How the hold ended.
-    unlockedBy @7 :Text;            # Who called `locks/unlock` for this holder. Empty if no client did.
+    unlockedBy @7 :Text;            # Who called `locks/unlock` for this holder, or "the maximum hold time". Otherwise empty.
     unlockedWhy @8 :Text;           # The reason that was given to `locks/unlock`.
     once @9 :Text;                  # The name of the run, if the request had `once`.
     reason @10 :EndReason;          # The reason that the holder gave. Absent if it gave none.
@@ -1797,7 +1814,7 @@ interface Events {
     instanceDeregistered @7;        # An instance was removed on request. `detail` is its address.
     instanceExpired @8;             # The lease of an instance expired. `detail` is its address.
     lockLost @9;                    # A holder's lease ended before the release, or the holder lost contact with the cluster.
-    lockUnlocked @10;               # An operator unlocked a lock. `detail` has the operator's label and reason.
+    lockUnlocked @10;               # An operator or the maximum hold time unlocked a lock. `detail` has the label and reason.
     leaderElected @11;              # A candidate won an election.
     leaderResigned @12;             # The leader of an election released it.
     keyLockLost @13;                # A session of Consul's API ended while it held `key`. `detail` is the session's node.
@@ -1832,6 +1849,7 @@ interface Events {
     cluster @8;                     # An election or another action of the members.
     failed @9;                      # The client reported that its work had failed.
     lostContact @10;                # The client stopped its work because it could not renew its lease in time.
+    maxHoldTime @11;                # A lock was held for its maximum hold time.
   }
 
   struct Event {

@@ -74,8 +74,11 @@ struct Command {
     removeRule @62 :RemoveRule;
     expireChecksAndLosses :group { outageEndMs @63 :UInt64; lastKnownAgeMs @64 :UInt64; }
     withReason @65 :WithReason;    # alone, or within `ordered`
+    # From feature level 13 on.
+    acquireWithLimits @66 :AcquireWithLimits;
+    startRun @67 :StartRun;
   }
-  wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on: for people only
+  wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
   author @32 :Author;              # of a client who was logged in
 }
@@ -179,6 +182,8 @@ struct AcquireOnTerms {
 }
 struct AcquireExtended { terms @0 :AcquireOnTerms; inside @1 :List(UInt64); atLeastMs @2 :UInt64; }
 struct AcquireWithRetention { acquire @0 :AcquireExtended; keepMs @1 :UInt64; }
+struct AcquireWithLimits { acquire @0 :AcquireWithRetention; deferRun @1 :Bool; atMostMs @2 :UInt64; }
+struct StartRun { lock @0 :Text; token @1 :UInt64; }
 struct ForgetRuns { prefix @0 :Text; olderThanMs @1 :UInt64; }
 struct RevokeLeases { leases @0 :List(UInt64); force @1 :Bool; }
 struct SetRule { begin @0 :Data; end @1 :Data; type @2 :UInt8; min @3 :Text; max @4 :Text; allowed @5 :List(Text); noDelete @6 :Bool; }

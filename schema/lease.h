@@ -16,6 +16,7 @@ void write_lease(const Record& lease, auto out) {
   out.setMore(lease.more);
   out.setEmpty(lease.is_empty);
   out.setUnlocked(lease.is_unlocked);
+  out.setSpare(lease.is_spare);
   if (!lease.owner.empty()) out.setOwner(as_text(lease.owner));
   if (!lease.attached.empty()) {
     write_texts(lease.attached, out.initAttached(static_cast<unsigned>(lease.attached.size())));
@@ -32,6 +33,7 @@ Record read_lease(auto in) {
   lease.owner = string_of(in.getOwner());
   lease.is_empty = in.getEmpty();
   lease.is_unlocked = in.getUnlocked();
+  lease.is_spare = in.getSpare();
   if constexpr (requires { lease.more; }) lease.more = in.getMore();
   return lease;
 }
@@ -46,6 +48,7 @@ void write_renewal(const std::vector<LeaseId>& leases, const std::vector<ClaimBe
     out[i].setAttempt(claims[i].attempt);
     out[i].setToken(claims[i].token.value());
     out[i].setDowngrading(claims[i].is_downgrading);
+    out[i].setFinished(claims[i].is_finished);
   }
 }
 

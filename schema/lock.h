@@ -76,6 +76,17 @@ void read_extended_terms(auto in, auto& terms) {
   for (const std::uint64_t lease : in.getInside()) terms.inside.emplace_back(lease);
 }
 
+/// The terms of feature level 13.
+void write_limits(const auto& terms, auto out) {
+  out.setDeferRun(terms.defers_run);
+  out.setAtMostMs(count_of(terms.at_most));
+}
+
+void read_limits(auto in, auto& terms) {
+  terms.defers_run = in.getDeferRun();
+  terms.at_most = time_of(in.getAtMostMs());
+}
+
 /// The API's Acquire, which an older member refuses if it would overlook something that counts.
 template <typename Record>
 void write_lock_request(const Record& acquire, auto out) {
@@ -84,6 +95,7 @@ void write_lock_request(const Record& acquire, auto out) {
   write_extended_terms(acquire.terms, out);
   out.setSequence(acquire.sequence);
   out.setKeepMs(count_of(acquire.terms.keep));
+  write_limits(acquire.terms, out);
   using Mode = decltype(out.getMode());
   if (out.getAtLeastMs() != 0) {
     out.setActualMode(out.getMode());
@@ -100,6 +112,7 @@ Record read_lock_request(auto in) {
   read_extended_terms(in, acquire.terms);
   acquire.sequence = in.getSequence();
   acquire.terms.keep = time_of(in.getKeepMs());
+  read_limits(in, acquire.terms);
   using Mode = decltype(in.getMode());
   const Mode mode = in.getMode() == Mode::WITH_MINIMUM_HOLD ? in.getActualMode() : in.getMode();
   acquire.mode = enum_of<decltype(acquire.mode)>(mode == Mode::EXCLUSIVE_ON_TERMS ? Mode::EXCLUSIVE : mode);

@@ -37,6 +37,7 @@
 #include "state/operations/revoke_lease.h"
 #include "state/operations/revoke_leases.h"
 #include "state/operations/set_maintenance.h"
+#include "state/operations/start_run.h"
 #include "state/operations/time_out_waiters.h"
 #include "state/operations/tokens.h"
 #include "state/operations/transaction.h"
@@ -56,7 +57,7 @@ using Operation =
                  SetMaintenance, Transaction, auth::Change, AddToken, EndToken, Proclaim, AskToResign,
                  lock::Unlock, MarkInstance, ExpireChecks, lock::Downgrade, RevokeToken, ReplacePassword,
                  ChangeCatalog, CreateSession, EditKeys, CorrectWallTime, RecordCluster, SetQuota,
-                 RemoveQuota, RevokeLeases, ForgetRuns, SetRule, RemoveRule>;
+                 RemoveQuota, RevokeLeases, ForgetRuns, SetRule, RemoveRule, lock::StartRun>;
 
 /// The client who asks for a command, from level::kUsers on. Its rights are checked when the command is
 /// applied.

@@ -56,10 +56,12 @@ constexpr std::uint16_t kAddressReuse = kLeaseOrder;
 /// Reasons, unreachable members, changes of policies and the causes of deletions are recorded. Losses end
 /// when a service recovers, and events are dropped by folder.
 constexpr std::uint16_t kReasons = kLeaseOrder;
+constexpr std::uint16_t kDeferredRuns = kDeferredRunsLevel;  ///< a holder that had to wait starts its run
+constexpr std::uint16_t kMaximumHold = kDeferredRuns;
 }  // namespace level
 
 /// The highest level that this version understands.
-constexpr std::uint16_t kSupportedLevel = level::kLeaseOrder;
+constexpr std::uint16_t kSupportedLevel = level::kDeferredRuns;
 
 /// What a member announces that is to hold the cluster's level: the one that it found in its state when it
 /// started, so that the version that left it so can come back. No release knows less than the first.

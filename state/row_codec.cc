@@ -229,6 +229,7 @@ void add_cells(Row& row, const lock::Holder& holder) {
   add_claim_cells(row, holder);
   add(row, cell(holder.waited), cell(std::uint64_t{holder.is_asked_to_resign}), holder.successor,
       holder.eviction.by, holder.eviction.why, cell(holder.free_at), cell(holder.terms.at_least));
+  add(row, cell(holder.terms.keep), cell(std::uint64_t{holder.terms.defers_run}), cell(holder.terms.at_most));
 }
 
 void add_cells(Row& row, const lock::Waiter& waiter) {
@@ -236,7 +237,7 @@ void add_cells(Row& row, const lock::Waiter& waiter) {
       cell(waiter.attempt), cell(waiter.since), cell(waiter.deadline), cell(waiter.user.value()));
   add_claim_cells(row, waiter);
   add(row, leases_blob(waiter.terms.around), leases_blob(waiter.terms.inside), cell(waiter.terms.at_least),
-      cell(waiter.terms.keep));
+      cell(waiter.terms.keep), cell(std::uint64_t{waiter.terms.defers_run}), cell(waiter.terms.at_most));
 }
 
 void add_cells(Row& row, const lock::Run& run) { add(row, run.owner, cell(run.granted), cell(run.keep)); }
@@ -404,6 +405,9 @@ lock::Holder read_holder(RowReader& row, Token token) {
   holder.eviction = {row.text(), row.text()};
   holder.free_at = row.time();
   holder.terms.at_least = row.time();
+  holder.terms.keep = row.time();
+  holder.terms.defers_run = row.number() != 0;
+  holder.terms.at_most = row.time();
   return holder;
 }
 
@@ -422,6 +426,8 @@ lock::Waiter read_waiter(RowReader& row, lock::Ticket ticket) {
   waiter.terms.inside = read_leases(row);
   waiter.terms.at_least = row.time();
   waiter.terms.keep = row.time();
+  waiter.terms.defers_run = row.number() != 0;
+  waiter.terms.at_most = row.time();
   return waiter;
 }
 
@@ -460,7 +466,7 @@ timeline::Event read_event(RowReader& row) {
   const std::uint64_t cause = row.number();
   if (type > static_cast<std::uint64_t>(timeline::Type::kRuleChanged) ||
       timeline::is_key_change(static_cast<timeline::Type>(type)) ||
-      cause > static_cast<std::uint64_t>(timeline::Cause::kLostContact))
+      cause > static_cast<std::uint64_t>(timeline::Cause::kMaxHoldTime))
     row.fail_with("its type or its cause is unknown");
   timeline::Event event{static_cast<timeline::Type>(type),
                         static_cast<timeline::Cause>(cause),

@@ -42,7 +42,10 @@ TableDescription lock_holders_table() {
                        {"unlocked_by", kText, kLockModes},
                        {"unlocked_why", kText, kLockModes},
                        {"free_at_ms", kInteger, kLockModes},
-                       {"at_least_ms", kInteger, level::kLockNesting}});
+                       {"at_least_ms", kInteger, level::kLockNesting},
+                       {"keep_ms", kInteger, level::kDeferredRuns},
+                       {"defers_run", kInteger, level::kDeferredRuns},
+                       {"at_most_ms", kInteger, level::kMaximumHold}});
 }
 
 TableDescription lock_waiters_table() {
@@ -60,7 +63,9 @@ TableDescription lock_waiters_table() {
                       {{"around", kBytes, level::kLockModes},
                        {"inside", kBytes, level::kLockNesting},
                        {"at_least_ms", kInteger, level::kLockNesting},
-                       {"keep_ms", kInteger, level::kCleanup}});
+                       {"keep_ms", kInteger, level::kCleanup},
+                       {"defers_run", kInteger, level::kDeferredRuns},
+                       {"at_most_ms", kInteger, level::kMaximumHold}});
 }
 
 // In the order of TableId. Durable: a table or a column is only ever added, after the others, with the

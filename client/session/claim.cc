@@ -11,6 +11,7 @@ void Claim::use(std::shared_ptr<Lease> lease, bool is_reused) {
   lease_ = std::move(lease);
   is_lease_reused_ = is_reused;
   sequence_ = lease_->next_sequence();
+  defers_run_ = may_wait_for_run_ && lease_->accepts_deferred_runs();
   has_requested_ = false;
   forget_grant(State::kRequesting);
   publish();
@@ -26,6 +27,7 @@ bool Claim::rejected(Errc error) {
   const bool falls_back = lease_->falls_back(sequence_, error);
   if (falls_back && !is_lease_reused_) {
     sequence_ = 0;
+    defers_run_ = false;
     state_ = State::kRequesting;
     return false;
   }
@@ -36,15 +38,38 @@ bool Claim::rejected(Errc error) {
   return false;
 }
 
+/// The cluster has applied the request, so a late copy is a repetition and creates no claim.
+bool Claim::finish_rejected(Errc error, Instant now) {
+  return error == Errc::kLockHeld && !token_ && open_requests_ == 0 && sequence_ != 0 && released(now);
+}
+
 void Claim::queued() {
   if (state_ == State::kRequesting) state_ = State::kWaiting;
 }
 
-void Claim::granted(Token token, Instant now) {
+void Claim::granted(Token token, Instant now, bool is_run_started) {
   if (state_ != State::kRequesting && state_ != State::kWaiting && state_ != State::kGranted) return;
   state_ = State::kGranted;
   token_ = token;
   give_back_at_ = std::min(give_back_at_, now + lease_->ttl());
+  if (is_run_started) run_token_ = token;
+}
+
+void Claim::run_started() {
+  if (state_ != State::kStartingRun) return;
+  state_ = State::kGranted;
+  run_token_ = token_;
+}
+
+bool Claim::run_rejected(Errc error) {
+  if (state_ != State::kStartingRun) return false;
+  if (error == Errc::kLockHeld) {
+    open_requests_ = 0;
+    return true;
+  }
+  may_have_lost_grant_ = true;
+  state_ = State::kRestarting;
+  return false;
 }
 
 Cleanup Claim::granted_nested() {
@@ -62,7 +87,7 @@ void Claim::accept_nested(Token token) {
 bool Claim::accept(Instant now) {
   if (state_ != State::kGranted) return false;
   if (lease_->safe_for(now) > Duration(lease_->ttl()) / 3) {
-    state_ = State::kHeld;
+    state_ = defers_run_ && run_token_ != token_ ? State::kStartingRun : State::kHeld;
     publish();
   } else if (now >= give_back_at_ && !HOLDFAST_SEEDED_BUG(client_keeps_an_unconfirmed_grant)) {
     state_ = State::kRestarting;
@@ -71,6 +96,10 @@ bool Claim::accept(Instant now) {
 }
 
 void Claim::renewed(const Renewed& renewed, Instant now) {
+  // The response to locks/startRun may come from a cluster that a restore has replaced.
+  if (state_ == State::kStartingRun && renewed.claim.status != ClaimStatus::kNone &&
+      renewed.claim.token != token_)
+    return forget_grant(State::kRequesting);
   switch (renewed.claim.status) {
     case ClaimStatus::kHeld:
       if (!HOLDFAST_SEEDED_BUG(client_ignores_a_grant_in_a_renewal)) granted(renewed.claim.token, now);
@@ -115,6 +144,12 @@ void Claim::set_downgrade(Downgrade downgrade, Token token) {
   publish();
 }
 
+void Claim::maximum_hold_ended() {
+  if (state_ != State::kHeld) return;
+  lease_->end();
+  state_ = State::kLost;
+}
+
 void Claim::begin_release() {
   state_ = State::kReleasing;
   publish();
@@ -122,6 +157,7 @@ void Claim::begin_release() {
 
 bool Claim::released(Instant now) {
   state_ = State::kFinished;
+  if (lease_) lease_->believe({.attempt = attempt_, .is_finished = true});
   if (HOLDFAST_SEEDED_BUG(client_reuses_an_unordered_lease)) return lease_ != nullptr;
   return lease_ && sequence_ != 0 && lease_->is_reusable(now);
 }
@@ -137,6 +173,7 @@ void Claim::publish() {
 void Claim::forget_grant(State next) {
   state_ = next;
   token_ = {};
+  run_token_ = {};
   give_back_at_ = kNever;
 }
 

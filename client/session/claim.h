@@ -26,7 +26,8 @@ struct Cleanup {
 ///        ^             |  ^            |
 ///        |             v  | disproved  v
 ///     kRestarting <--- kGranted <------+        kRestarting also follows kRequesting and kWaiting
-///                        |
+///                        | ^
+///                        | +--> kStartingRun
 ///                        v
 ///           kLost <--- kHeld ---> kReleasing ---> kFinished
 ///
@@ -34,11 +35,12 @@ struct Cleanup {
 class Claim {
  public:
   enum class State {
-    kLeasing,     ///< Take an idle lease or grant one, and call use().
-    kRequesting,  ///< Send the request, and repeat it after temporary and ambiguous failures.
-    kWaiting,     ///< The claim is queued. A request that waits for the grant may stay open.
-    kGranted,     ///< Call accept() now, after each renewal, and at give_back_at().
-    kRestarting,  ///< Call withdraw(), and continue with a new lease.
+    kLeasing,      ///< Take an idle lease or grant one, and call use().
+    kRequesting,   ///< Send the request, and repeat it after temporary and ambiguous failures.
+    kWaiting,      ///< The claim is queued. A request that waits for the grant may stay open.
+    kGranted,      ///< Call accept() now, after each renewal, and at give_back_at().
+    kStartingRun,  ///< Send locks/startRun, and repeat it until give_back_at().
+    kRestarting,   ///< Call withdraw(), and continue with a new lease.
     kHeld,
     kLost,  ///< Report the loss, and call withdraw().
     kReleasing,
@@ -47,7 +49,9 @@ class Claim {
   enum class Downgrade { kNone, kUncertain, kDone };
 
   /// `attempt` must be higher than that of every earlier claim of the client.
-  explicit Claim(std::uint64_t attempt) : attempt_(attempt) {}
+  /// `may_wait_for_run`: the request has `once` and `queue`.
+  explicit Claim(std::uint64_t attempt, bool may_wait_for_run = false)
+      : attempt_(attempt), may_wait_for_run_(may_wait_for_run) {}
 
   State state() const { return state_; }
   /// Whether the application is still waiting for the lock.
@@ -56,6 +60,7 @@ class Claim {
   const std::shared_ptr<Lease>& lease() const { return lease_; }
   std::uint64_t attempt() const { return attempt_; }
   std::uint64_t sequence() const { return sequence_; }
+  bool defers_run() const { return defers_run_; }  ///< for the request
   Token token() const { return token_; }
   Downgrade downgrade() const { return downgrade_; }
   bool is_lease_reused() const { return is_lease_reused_; }
@@ -77,8 +82,14 @@ class Claim {
   void requests_settled() { open_requests_ = 0; }
   /// Call after request_failed(). Returns: true if the application must receive the error.
   bool rejected(Errc error);
+  /// Call if rejected() has returned true. Returns: whether another claim may reuse the lease. Otherwise call
+  /// withdraw().
+  bool finish_rejected(Errc error, Instant now);
   void queued();
-  void granted(Token token, Instant now);
+  void granted(Token token, Instant now, bool is_run_started = false);
+  void run_started();
+  /// locks/startRun has failed for good. Returns: true if the application must receive the error.
+  bool run_rejected(Errc error);
   /// The grant is that of an outer hold. Leaves the lease, and continues in kLeasing.
   Cleanup granted_nested();
   /// The outer hold is confirmed. The claim then holds without a lease of its own.
@@ -98,6 +109,8 @@ class Claim {
 
   /// `token` is that of the shared hold with kDone, and is otherwise ignored.
   void set_downgrade(Downgrade downgrade, Token token = {});
+  /// The lock is lost. The lease is left to expire, so that the work has time to stop.
+  void maximum_hold_ended();
   void begin_release();
   /// The cluster has confirmed that the hold is over. Returns: whether another claim may reuse the lease.
   bool released(Instant now);
@@ -107,6 +120,7 @@ class Claim {
   void forget_grant(State next);
 
   const std::uint64_t attempt_;
+  const bool may_wait_for_run_;
   State state_ = State::kLeasing;
   Downgrade downgrade_ = Downgrade::kNone;
   bool may_have_lost_grant_ = false;  ///< under an earlier lease
@@ -115,9 +129,11 @@ class Claim {
   std::shared_ptr<Lease> lease_;  // owners: this claim, and the code that renews the lease
   bool is_lease_reused_ = false;
   std::uint64_t sequence_ = 0;
+  bool defers_run_ = false;
   bool has_requested_ = false;
   int open_requests_ = 0;  ///< sent, and not known to have had no effect
   Token token_;
+  Token run_token_;  ///< the grant for which the cluster has recorded the run
   Instant give_back_at_ = kNever;
 };
 

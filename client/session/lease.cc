@@ -11,6 +11,9 @@ constexpr int kSafePercent = 90;
 constexpr std::chrono::seconds kLatestHedge{5};
 constexpr std::chrono::seconds kLongestRenewal{30};
 constexpr int kMostDoublings = 20;
+constexpr std::chrono::seconds kIdleTime{1};
+constexpr std::chrono::minutes kLongestSpareTime{5};
+constexpr int kSpareTtls = 30;  // bounds the renewals of a spare with a short TTL
 }  // namespace
 
 Instant safe_until(Instant sent_at, milliseconds ttl) {
@@ -29,6 +32,15 @@ bool Lease::is_reusable(Instant now) const {
   return level_ >= kJudgedClaimsLevel && safe_for(now) > Duration(ttl_) / 2;
 }
 
+/// Below kDeferredRunsLevel, renewals would keep a claim alive that a restore has revived.
+Instant Lease::idle_until(Instant since, bool is_spare) const {
+  const bool is_checked =
+      level_ >= kDeferredRunsLevel || HOLDFAST_SEEDED_BUG(client_keeps_an_unchecked_spare);
+  if (!is_spare || !is_checked || is_over()) return since + kIdleTime;
+  const Instant end = since + std::min<milliseconds>(kSpareTtls * ttl_, kLongestSpareTime);
+  return std::max(since + kIdleTime, std::min(end, until()));
+}
+
 Instant Lease::next_event() const { return state_ == State::kGuarding ? std::min(due_, until()) : due_; }
 
 /// Two members in a row can hang, and the third still renews the lease in time.
@@ -43,7 +55,8 @@ Duration Lease::attempt_limit() const {
 }
 
 Renewal Lease::renewal(Instant now) const {
-  return {now, level_ >= kJudgedClaimsLevel ? claim_ : ClaimBelief(), has_instance_, confirmed_sequence_};
+  const bool is_judged = level_ >= (claim_.is_finished ? kDeferredRunsLevel : kJudgedClaimsLevel);
+  return {now, is_judged ? claim_ : ClaimBelief(), has_instance_, confirmed_sequence_};
 }
 
 /// Only a held lock needs quick retries, because a new leader restarts all TTLs.

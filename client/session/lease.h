@@ -64,6 +64,9 @@ class Lease {
   Duration safe_for(Instant now) const;
   /// Whether another acquisition may use the lease. Requires: its last claim was ordered and is released.
   bool is_reusable(Instant now) const;
+  /// When to revoke a lease that has been idle `since` then. Ask again at that time and after each renewal.
+  /// `is_spare`: the client has no newer idle lease with this TTL.
+  Instant idle_until(Instant since, bool is_spare) const;
 
   // --- Renewals
 
@@ -92,6 +95,7 @@ class Lease {
   // --- Requests under the lease
 
   bool accepts_reasons() const { return level_ >= kJudgedClaimsLevel; }
+  bool accepts_deferred_runs() const { return level_ >= kDeferredRunsLevel; }
   /// Returns: the number for a new request, or zero if the cluster does not order requests.
   std::uint64_t next_sequence();
   /// Returns: whether the error may concern only the sequence number. Later requests then have none.

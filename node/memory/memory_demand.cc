@@ -200,6 +200,8 @@ class DemandEstimator {
   MemoryDemand operator()(const state::TimeOutWaiters&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const lock::Unlock&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const lock::Downgrade&) const { return kAlwaysAdmitted; }
+  /// The run was admitted with its lock request.
+  MemoryDemand operator()(const lock::StartRun&) const { return kAlwaysAdmitted; }
   MemoryDemand operator()(const state::ForgetRuns&) const { return kAlwaysAdmitted; }
 
   // --- Leases and authentication

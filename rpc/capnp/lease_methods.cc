@@ -45,7 +45,8 @@ struct KeepAliveMethod : Translation<&Leases::Client::keepAliveRequest, KeepAliv
       return fail(few.error());
     KeepAlive request;
     for (const auto claim : params.getClaims())
-      request.claims.push_back({claim.getAttempt(), Token(claim.getToken()), claim.getDowngrading()});
+      request.claims.push_back(
+          {claim.getAttempt(), Token(claim.getToken()), claim.getDowngrading(), claim.getFinished()});
     for (const std::uint64_t lease : params.getLeases()) request.leases.emplace_back(lease);
     return request;
   }

@@ -13,9 +13,11 @@ struct AnsweredWithGrant {
     ok.setToken(grant.token.value());
     ok.setRevision(grant.revision.value());
     ok.setOuterLease(grant.outer_lease.value());
+    ok.setRunStarted(grant.is_run_started);
   }
   static node::Grant parse(Locks::Grant::Reader ok) {
-    return {Token(ok.getToken()), Revision(ok.getRevision()), LeaseId(ok.getOuterLease())};
+    return {Token(ok.getToken()), Revision(ok.getRevision()), LeaseId(ok.getOuterLease()),
+            ok.getRunStarted()};
   }
 };
 
@@ -41,6 +43,16 @@ struct DowngradeMethod : Translation<&Locks::Client::downgradeRequest, Downgrade
   static Request read(Params::Reader params) { return {read_downgrade<lock::Downgrade>(params)}; }
   static void write(const Request& request, Params::Builder params) {
     write_downgrade(request.downgrade, params);
+  }
+};
+
+struct StartRunMethod : Translation<&Locks::Client::startRunRequest, lock::StartRun> {
+  static Request read(Params::Reader params) {
+    return {string_of(params.getLock()), Token(params.getToken())};
+  }
+  static void write(const Request& start, Params::Builder params) {
+    params.setLock(as_text(start.lock));
+    params.setToken(start.token.value());
   }
 };
 
@@ -305,7 +317,8 @@ std::vector<ApiMethod> lock_methods() {
           api_method<Locks, ShowLocksMethod>("show"),          api_method<Locks, CheckLockMethod>("check"),
           api_method<Locks, InspectLocksMethod>("inspect"),    api_method<Locks, ProclaimMethod>("proclaim"),
           api_method<Locks, AskToResignMethod>("askToResign"), api_method<Locks, UnlockMethod>("unlock"),
-          api_method<Locks, DowngradeMethod>("downgrade"),     api_method<Locks, EnqueueMethod>("enqueue")};
+          api_method<Locks, DowngradeMethod>("downgrade"),     api_method<Locks, EnqueueMethod>("enqueue"),
+          api_method<Locks, StartRunMethod>("startRun")};
 }
 
 }  // namespace holdfast::rpc

@@ -99,6 +99,7 @@ LeaseDetails details_of(const node::Node& node, const lease::Lease& lease, bool 
   LeaseDetails details{lease.id, lease.ttl, node.remaining(lease.id), {}};
   details.is_empty = state::is_empty_lease(node.machine().tables(), lease.id);
   details.is_unlocked = lease.is_unlocked;
+  details.is_spare = details.is_empty && lease.sequence != 0 && !lease.is_unlocked;
   if (!with_owner || !lease.owner || lease.owner == lease::kOfLogin) return details;
   const auth::User* const owner = node.machine().auth().find(lease.owner);
   details.owner = owner != nullptr ? owner->name : kRemovedUsers;

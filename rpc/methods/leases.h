@@ -64,6 +64,7 @@ struct LeaseDetails {
   std::string owner = {};
   bool is_empty = false;
   bool is_unlocked = false;
+  bool is_spare = false;
 };
 struct ShowLease {
   LeaseId lease;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/seeded_bug.h"
 #include "rpc/propose.h"
 
 namespace holdfast::rpc {
@@ -42,6 +43,13 @@ std::optional<Outcome> standing(const state::Machine& machine, const lock::Acqui
   }
   return Outcome(fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
                       "the wait for lock \"" + acquire.lock + "\" timed out or was cancelled"));
+}
+
+bool is_run_started(const state::Machine& machine, const lock::Acquire& acquire, Token token) {
+  if (!acquire.terms.defers_run) return false;
+  const lock::Holder* const holder = machine.locks().find_holder(acquire.lock, token);
+  return holder != nullptr &&
+         (!holder->terms.defers_run || HOLDFAST_SEEDED_BUG(repeated_grant_skips_the_start));
 }
 
 /// Goes with the call that waits.
@@ -123,8 +131,10 @@ void AcquireLock::start(node::Node& node, Proposer& proposer, Duration within, P
       std::move(proposal), within, std::move(pending),
       [&node, this](Pending wanted, const state::LockAnswer& answer) {
         const lock::Acquired& acquired = answer.acquired;
-        if (acquired.token)
-          return wanted.end(Answer(node::Grant{acquired.token, answer.revision, acquired.outer_lease}));
+        if (acquired.token) {
+          return wanted.end(Answer(node::Grant{acquired.token, answer.revision, acquired.outer_lease,
+                                               is_run_started(node.machine(), acquire, acquired.token)}));
+        }
         if (returns_when_queued) return wanted.end(outcome_of_enqueue(node.machine(), acquire));
         wait_in_queue(node, acquire, std::move(wanted));
       });

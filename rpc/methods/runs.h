@@ -38,6 +38,13 @@ struct ListRuns {
 };
 
 template <>
+struct Write<lock::StartRun> : DeclareWrite<"start_run", lock::StartRun, state::Done, Limits::kOperation> {
+  /// Like a release, the request has priority, because the lock is idle in the meantime.
+  Route route() const { return Route::write(IfLost::kRepeat, Route::kRelease); }
+  void audit(AuditRecord& record) const { record.fencing_token(request.token); }
+};
+
+template <>
 struct Write<state::ForgetRuns>
     : DeclareWrite<"forget_runs", state::ForgetRuns, state::Deleted, Limits::kOperation> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }

@@ -23,9 +23,11 @@ Result<void> check_mode(const lock::Acquire& acquire) {
     return terms.value.empty() ? Result<void>()
                                : fail(Errc::kInvalidArgument, "only an election candidate can have a value");
   }
-  if (!acquire.also.empty() || !terms.once.empty() || terms.at_least != milliseconds::zero()) {
+  if (!acquire.also.empty() || !terms.once.empty() || terms.at_least != milliseconds::zero() ||
+      terms.at_most != milliseconds::zero()) {
     return fail(Errc::kInvalidArgument,
-                "an election candidate cannot request further locks, a run-once name or a minimum hold time");
+                "an election candidate cannot request further locks, a run-once name or a "
+                "minimum or maximum hold time");
   }
   return check_text("the candidate's value", terms.value, lock::kMaxValueBytes);
 }
@@ -52,6 +54,18 @@ Result<void> check_retention(const lock::Terms& terms) {
               "a run can be kept for 1s to 30 days, not " + duration_text(terms.keep));
 }
 
+Result<void> check_maximum_hold(const lock::Terms& terms) {
+  if (terms.at_most == milliseconds(0)) return {};
+  if (terms.at_most < milliseconds(0) || terms.at_most > limits::kMaxLeaseTtl) {
+    return fail(Errc::kInvalidArgument, "the maximum hold time must be between 1ms and " +
+                                            duration_text(limits::kMaxLeaseTtl) + ", or 0 for no limit");
+  }
+  if (terms.at_most >= terms.at_least) return {};
+  return fail(Errc::kInvalidArgument, "the maximum hold time of " + duration_text(terms.at_most) +
+                                          " is shorter than the minimum hold time of " +
+                                          duration_text(terms.at_least));
+}
+
 Result<void> check_terms(const lock::Acquire& acquire) {
   const lock::Terms& terms = acquire.terms;
   if (terms.delay < milliseconds::zero()) return fail(Errc::kInvalidArgument, "the lock's delay is negative");
@@ -66,8 +80,10 @@ Result<void> check_terms(const lock::Acquire& acquire) {
                                           duration_text(limits::kMaxLeaseTtl) + ", not " +
                                           duration_text(terms.at_least));
   }
+  if (terms.defers_run && terms.once.empty())
+    return fail(Errc::kInvalidArgument, "only a request that names a run can defer the run");
   return all_of(
-      check_mode(acquire), check_other_locks(acquire), check_retention(terms),
+      check_mode(acquire), check_other_locks(acquire), check_retention(terms), check_maximum_hold(terms),
       check_text("the name of the run", terms.once, limits::kMaxNameBytes),
       check_count("the lock request", terms.around.size(), "enclosing leases", lock::kMostLeasesAround),
       check_count("the lock request", terms.inside.size(), "outer leases", lock::kMostLeasesAround));

@@ -33,7 +33,7 @@ struct OperationTraits<RevokeLease> {
     if (tables.leases.find(revoke.lease)->is_unlocked && tables.locks.is_evicted(revoke.lease) &&
         !HOLDFAST_SEEDED_BUG(revoke_cuts_an_unlock_short)) {
       return fail(Errc::kLeaseNotFound,
-                  "the lease cannot be revoked because an operator has unlocked one of its locks; wait for "
+                  "the lease cannot be revoked because one of its locks has been unlocked; wait for "
                   "the lease to expire, or release the lock immediately with holdfast unlock --now");
     }
     tables.set_reason(revoke.reason);

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "state/operations/operation.h"
+#include "state/operations/unlock.h"
 
 namespace holdfast::state {
 
@@ -48,6 +49,7 @@ struct OperationTraits<TimeOutWaiters> {
     for (const lock::OverdueWaiter& waiter : time_out.waiters) {
       tables.locks.time_out(waiter, tables.moment(), tables.lock_changes);
     }
+    stop_renewals_of_evicted_holders(tables);
     return Done{tables.left_at()};
   }
 };

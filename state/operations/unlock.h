@@ -15,6 +15,12 @@ inline std::string operator_label(const Tables& tables, const std::string& label
   return label.empty() ? "an operator" : label;
 }
 
+inline void stop_renewals_of_evicted_holders(Tables& tables) {
+  for (const lock::Change& change : tables.lock_changes) {
+    if (change.type == lock::ChangeType::kUnlocked) tables.leases.stop_renewals(change.lease);
+  }
+}
+
 template <>
 struct OperationTraits<lock::Unlock> {
   static std::uint16_t level_of(const lock::Unlock&) { return level::kLockModes; }
@@ -38,9 +44,7 @@ struct OperationTraits<lock::Unlock> {
     unlock.eviction.by = operator_label(tables, unlock.eviction.by);
     auto done = tables.locks.unlock(unlock, tables.moment(), tables.lock_changes);
     if (!done) return fail(std::move(done).error());
-    for (const lock::Change& change : tables.lock_changes) {
-      if (change.type == lock::ChangeType::kUnlocked) tables.leases.stop_renewals(change.lease);
-    }
+    stop_renewals_of_evicted_holders(tables);
     return Done{tables.left_at()};
   }
 };

@@ -59,6 +59,7 @@ enum class Cause : std::uint8_t {
   kCluster = 8,
   kFailed = 9,
   kLostContact = 10,
+  kMaxHoldTime = 11,
 };
 
 /// Each group has its own share of the size limit, and its own permission. Stored: DO NOT CHANGE THE NUMBERS.

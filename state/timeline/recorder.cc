@@ -81,7 +81,9 @@ void record_lock(Tables& tables, const lock::Change& change, Cause cause) {
   const auto add = [&](Type type, Cause why, std::string detail = {}) {
     tables.record({type, why, change.lock, change.owner, std::move(detail)});
   };
-  if (change.type == lock::ChangeType::kUnlocked) {
+  if (change.is_overdue) {
+    add(Type::kLockUnlocked, Cause::kMaxHoldTime, "after " + change.text);
+  } else if (change.type == lock::ChangeType::kUnlocked) {
     add(Type::kLockUnlocked, Cause::kOperator,
         change.text.empty() ? change.by : change.by + ": " + change.text);
   } else if (change.is_lost) {

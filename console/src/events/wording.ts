@@ -62,6 +62,7 @@ const CAUSES: Record<Event["cause"], string> = {
   cluster: "Automatic",
   failed: "Client failure",
   lostContact: "Lost contact",
+  maxHoldTime: "Maximum hold time",
 };
 
 export const KIND_LABELS: Record<EventKind, string> = {
