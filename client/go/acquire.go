@@ -31,7 +31,7 @@ func Shared() LockOption { return func(c *claim) { c.setMode("shared") } }
 func WithPermits(n int) LockOption {
 	return func(c *claim) {
 		c.setMode("permit")
-		if c.fields["permits"] = n; n < 1 {
+		if c.permits, c.fields["permits"] = n, n; n < 1 {
 			c.invalid = reject(ErrInvalidArgument, "a semaphore needs at least 1 permit, not %d", n)
 		}
 	}
@@ -49,8 +49,25 @@ func WithLockDelay(delay time.Duration) LockOption {
 
 // AtLeast keeps the lock unavailable for this long after the grant, even if it is released earlier.
 func AtLeast(hold time.Duration) LockOption {
-	return func(c *claim) { c.setDuration("atLeastMs", "the minimum hold time", hold) }
+	return func(c *claim) {
+		c.atLeast = hold
+		c.setDuration("atLeastMs", "the minimum hold time", hold)
+	}
 }
+
+// AtMost limits the hold time, so that stuck work cannot keep the lock forever. This long after the grant, the
+// lock is lost, and the work has the rest of the lease to stop. 0 sets no limit. AtMost needs feature level 13,
+// and does not apply to elections.
+func AtMost(hold time.Duration) LockOption {
+	return func(c *claim) {
+		c.atMost = hold
+		c.setDuration("atMostMs", "the maximum hold time", hold)
+	}
+}
+
+// OutlastOutages makes a request wait even if the cluster is unavailable at the start, until the limit of
+// WithWait or the end of the context. It has no effect on TryLock.
+func OutlastOutages() LockOption { return func(c *claim) { c.outlastsOutages = c.queue } }
 
 // Once grants the lock only once for the named run. Later requests fail with ErrLockHeld for 30 days, or for
 // the time of Keep. A request that is interrupted or may have lost its grant fails with ErrUnknown, because
@@ -83,25 +100,30 @@ func withOption(options []LockOption, last LockOption) []LockOption {
 
 // A claim is a request for a lock.
 type claim struct {
-	name           string
-	also           []string
+	terms
+	client         *Client
 	ttl, wait      time.Duration
 	queue, bounded bool
-	fields         object // of the API's Acquire
+	fields         object  // of the API's Acquire
+	enclosing      []*hold // the oldest comes first
+	reenters       *Lock
 	invalid        error
 
 	deadline        time.Time // of a bounded wait
 	mayHaveRun      bool      // the run of Once may have been granted under an abandoned lease
-	outlastsOutages bool      // the request queues, and is a campaign or has reached the cluster
+	outlastsOutages bool      // the request queues, and has reached the cluster or need not reach it in time
+	hasWarned       bool      // of waiting for an enclosing hold
 }
 
 func (cl *claim) setMode(mode string) {
-	if other, ok := cl.fields["mode"]; ok && other != mode {
+	if cl.mode != "" && cl.mode != mode {
 		cl.invalid = reject(ErrInvalidArgument,
-			"a lock cannot have both the modes %s and %s; choose one", other, mode)
+			"a lock cannot have both the modes %s and %s; choose one", cl.mode, mode)
 	}
-	cl.fields["mode"] = mode
+	cl.mode = mode
 }
+
+func (cl *claim) isRun() bool { return cl.fields["once"] != nil }
 
 func (cl *claim) setDuration(field, name string, d time.Duration) {
 	cl.fields.setIf(d > 0, field, milliseconds(d))
@@ -111,7 +133,7 @@ func (cl *claim) setDuration(field, name string, d time.Duration) {
 }
 
 func (cl *claim) validate() error {
-	for _, name := range append([]string{cl.name}, cl.also...) {
+	for _, name := range cl.names() {
 		if name == "" || !utf8.ValidString(name) {
 			return reject(ErrInvalidArgument, "the lock name %q must be UTF-8 text of at least 1 byte", name)
 		}
@@ -119,29 +141,38 @@ func (cl *claim) validate() error {
 	if err := checkDuration("the wait limit", cl.wait); err != nil {
 		return err
 	}
-	if cl.invalid != nil {
+	switch {
+	case cl.invalid != nil:
 		return cl.invalid
+	case cl.mode == "candidate" && (cl.atMost > 0 || cl.reenters != nil):
+		return reject(ErrInvalidArgument, "an election supports neither AtMost nor Reenter; remove the option")
+	case cl.reenters != nil && cl.isRun():
+		return reject(ErrInvalidArgument, "a run needs its own grant; remove Reenter")
 	}
 	return checkTTL(cl.ttl)
 }
 
 // Lock waits for a lock, which is exclusive by default. Each request has its own lease, so two calls exclude
-// each other even within one goroutine. The caller must call Release.
+// each other even within one goroutine, unless the second call has Reenter. The caller must call Release.
+// To acquire a lock while holding another, pass the outer lock's context or use Inside.
 //
 // Lock fails with ErrUnavailable if no member is reachable at the start. A request that is already waiting
 // keeps its place through outages. If ctx ends during the wait, the request is removed from the queue. If ctx
 // ends after the grant, the lock's context is cancelled, and the lock stays held until Release.
 func (c *Client) Lock(ctx context.Context, name string, options ...LockOption) (*Lock, error) {
-	return c.acquire(ctx, &claim{name: name, queue: true, fields: object{}}, options)
+	return c.acquire(ctx, &claim{terms: terms{name: name}, queue: true, fields: object{}}, options)
 }
 
 // TryLock is like Lock, but fails with ErrLockHeld instead of waiting.
 func (c *Client) TryLock(ctx context.Context, name string, options ...LockOption) (*Lock, error) {
-	return c.acquire(ctx, &claim{name: name, fields: object{}}, options)
+	return c.acquire(ctx, &claim{terms: terms{name: name}, fields: object{}}, options)
 }
 
 func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption) (*Lock, error) {
-	cl.ttl, cl.fields["owner"] = defaultTTL, c.owner
+	cl.client, cl.ttl, cl.fields["owner"] = c, defaultTTL, c.owner
+	if outer, ok := parent.Value(enclosingKey{c}).(*Lock); ok {
+		cl.nestIn(outer, "the context")
+	}
 	for _, apply := range options {
 		apply(cl)
 	}
@@ -154,6 +185,9 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 		return nil, err
 	}
 	defer leave()
+	if cl.reenters != nil {
+		return cl.reenters.reenter(parent, cl)
+	}
 	lock, err := c.claimWithin(ctx, parent, cl)
 	if err != nil && cl.mayHaveRun {
 		return nil, &unknownError{"the run may have been used up, although its lock is not held", ctx.Err()}
@@ -165,12 +199,13 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
-	mayReuse := !c.claims.usesFallback() // Before streams/acquire, only the lease grant fails in an outage.
-	for cl.outlastsOutages = cl.fields["mode"] == "candidate"; ; cl.outlastsOutages = cl.queue {
+	// In an outage, only a lease grant fails before streams/acquire, or without leaving a run in doubt.
+	mayReuse := !c.claims.usesFallback() && !(cl.isRun() && c.outages.isFailing())
+	for ; ; cl.outlastsOutages = cl.queue {
 		var err error
 		var lease *lease
 		if mayReuse {
-			lease = c.spares.take(cl.ttl)
+			lease = c.idle.take(cl.ttl)
 		}
 		isSpare := lease != nil
 		if !isSpare && cl.queue {
@@ -213,31 +248,21 @@ func (cl *claim) timedOut() error {
 	return reject(ErrWaitTimedOut, "lock %q was not acquired within %v", cl.name, cl.wait)
 }
 
-// claimUnder returns the lock, or removes the claim and the lease. The lock's context derives from parent.
+// claimUnder returns the lock, or removes the claim. The lock's context derives from parent.
 func (c *Client) claimUnder(waiting, parent context.Context, cl *claim, lease *lease) (*Lock, error) {
-	a := &acquisition{client: c, claim: cl, lease: lease}
-	lock := &Lock{client: c, name: cl.name, lease: lease, lost: make(chan struct{})}
-	lock.work, lock.stopWork = c.untilClose(parent)
-	err := a.run(waiting, lock)
-	if err == nil {
-		c.addUsers(1)
-		return lock, nil
+	a := &acquisition{client: c, claim: cl, lease: lease, nesting: cl.pinEnclosing()}
+	lock := (&hold{terms: cl.terms, client: c, lease: lease}).newHandle(parent, cl)
+	if err := a.run(waiting, lock); err != nil {
+		lock.stopWork()
+		a.abandon(waiting, err)
+		return nil, err
 	}
-	lock.stopWork()
-	lease.end("the request was cancelled")
-	if _, isRun := cl.fields["once"]; isRun && a.undecided && !cl.mayHaveRun {
-		// A grant lasts for as long as its lease can be renewed, and a retry would have returned that grant.
-		cl.mayHaveRun = !hasCode(err, ErrLockHeld, ErrWaitTimedOut) || !c.isRenewable(waiting, lease)
+	if a.unpin(); lock.isNestedReader {
+		c.idle.revoke(c.lingering, lease)
 	}
-	c.cleanUp(c.deadline(), func(ctx context.Context) {
-		if a.undecided { // Revoking the lease alone would start the lock delay and keep the minimum hold time.
-			body := object{"lock": cl.name, "lease": lease.id, "attempt": a.attempt}
-			_ = c.retryInOrder(ctx, lease, a.sequence,
-				&request{method: "locks/cancel", body: body, timeout: lease.ttl})
-		}
-		c.revoke(ctx, lease)
-	})
-	return nil, err
+	c.heldLocks.Add(1)
+	c.addUsers(1)
+	return lock, nil
 }
 
 // limit applies the deadline of the request, if any.

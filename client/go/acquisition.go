@@ -17,14 +17,18 @@ type acquisition struct {
 	claim             *claim
 	lease             *lease
 	attempt, sequence uint64
+	nesting
+	defersRun bool // a grant after a wait does not use up the run
 
-	queued    bool // the claim has been in the queue, so a rejected secret is probably being rotated
-	undecided bool // a request may still arrive, or the claim may have been granted
+	queued         bool // the claim has been in the queue, so a rejected secret is probably being rotated
+	undecided      bool // a request may still arrive, or the claim may have been granted
+	mayHaveStarted bool // the cluster may have recorded the deferred run
 }
 
 type claimResult struct {
-	Token, Revision number
-	accessToken     string // of the request
+	Token, Revision, OuterLease number
+	RunStarted                  bool
+	accessToken                 string // of the request
 }
 
 func (a *acquisition) id() claimID {
@@ -34,8 +38,16 @@ func (a *acquisition) id() claimID {
 func (a *acquisition) body() object {
 	cl, f, id := a.claim, a.claim.fields, a.id()
 	f["lock"], f["lease"], f["attempt"], f["queue"] = id.Lock, id.Lease, id.Attempt, cl.queue
-	delete(f, "sequence") // The fields are shared with earlier requests.
-	f.setIf(a.sequence != 0, "sequence", a.sequence)
+	for _, name := range []string{"sequence", "deferRun", "inside", "around"} {
+		delete(f, name) // The fields are shared with earlier requests.
+	}
+	if a.sequence != 0 {
+		f["sequence"] = a.sequence
+		f.setIf(a.defersRun, "deferRun", true)
+		f.setIf(len(a.inside) > 0, "inside", a.inside)
+		f.setIf(len(a.around) > 0, "around", a.around)
+	}
+	f.setIf(cl.mode != "", "mode", cl.mode)
 	f.setIf(len(cl.also) > 0, "also", cl.also)
 	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(time.Until(cl.deadline)))
 	return object{"acquire": f}
@@ -45,60 +57,116 @@ func (a *acquisition) body() object {
 // changes the phase or ends the lease. ErrLeaseNotFound means that the request needs a new lease.
 func (a *acquisition) run(ctx context.Context, lock *Lock) error {
 	a.attempt, a.sequence = a.lease.startClaim(a.client.claims.group)
+	if a.claim.atMost > 0 && !a.lease.hasLevel(atMostLevel) {
+		return reject(ErrNotEnabled, "a maximum hold time needs feature level %d; upgrade the cluster, or remove AtMost",
+			atMostLevel)
+	}
+	a.defersRun = a.claim.isRun() && a.claim.queue && a.sequence != 0 && a.lease.hasLevel(deferRunLevel)
 	for {
 		var err error
+		var grant claimResult
 		step, interrupt := context.WithCancel(ctx)
-		phase := a.lease.advanceClaim(lock, interrupt)
+		phase := a.lease.advanceClaim(lock, a.defersRun, interrupt)
 		switch phase {
 		case noClaim:
 			err = reject(ErrLeaseNotFound, "%s", a.lease.check())
 		case claimRequested, claimQueued:
-			err = a.request(step)
+			grant, err = a.request(step)
 		case claimGranted:
-			err = a.awaitSafety(step)
+			err = a.prepareGrant(step)
 		}
-		interrupt()
+		if interrupt(); grant.OuterLease != 0 {
+			return a.client.shareOuterHold(ctx, lock, grant)
+		}
 		if phase == claimHeld || err != nil && (ctx.Err() != nil || !errors.Is(err, context.Canceled)) {
 			return err
 		}
 	}
 }
 
+// abandon removes the claim after run has failed with err, and revokes the lease unless it can be reused.
+func (a *acquisition) abandon(waiting context.Context, err error) {
+	c, cl, lease := a.client, a.claim, a.lease
+	if !a.undecided {
+		a.unpin()
+		if a.sequence > 1 && hasCode(err, ErrUnavailable) { // An unused spare must not delay Close in an outage.
+			c.idle.revoke(c.idle.revoking, lease)
+		} else if !hasCode(err, ErrLockHeld) || !c.idle.offer(lease) {
+			c.idle.revoke(c.lingering, lease)
+		}
+		return
+	}
+	lease.end("the request was cancelled")
+	if cl.isRun() && (a.mayHaveStarted || !a.defersRun) && !cl.mayHaveRun {
+		// A grant lasts for as long as its lease can be renewed, and a retry would have returned that grant.
+		cl.mayHaveRun = !hasCode(err, ErrLockHeld, ErrWaitTimedOut) || !c.isRenewable(waiting, lease)
+	}
+	c.cleanUp(c.deadline(), func(ctx context.Context) {
+		// Revoking the lease alone would start the lock delay and keep the minimum hold time.
+		body := object{"lock": cl.name, "lease": lease.id, "attempt": a.attempt}
+		_ = c.retryInOrder(ctx, lease, a.sequence, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
+		a.unpin()
+		c.revoke(ctx, lease)
+	})
+}
+
 // request waits for the grant.
-func (a *acquisition) request(ctx context.Context) error {
-	token, err := a.obtainToken(ctx)
-	if err == nil {
+func (a *acquisition) request(ctx context.Context) (claimResult, error) {
+	grant, err := a.obtainGrant(ctx)
+	switch {
+	case err == nil:
 		a.undecided = true
-		a.lease.recordResponse(token)
-	} else if a.sequence == 1 && mayRejectSequence(err) { // A reused lease must be replaced instead.
-		a.sequence = 0
+		if a.lease.recordResponse(grant.Token); grant.RunStarted {
+			a.mayHaveStarted = true
+			a.lease.recordRun(uint64(grant.Token))
+		}
+	case a.sequence == 1 && mayRejectSequence(err) && a.claim.atMost == 0: // A reused lease is replaced instead.
+		a.sequence, a.defersRun, err = 0, false, nil
 		a.lease.stopOrdering()
-		return nil
+	}
+	return grant, err
+}
+
+// prepareGrant waits for renewals, because a grant can arrive long after it was made, and then starts a deferred
+// run. After one TTL, the client gives the lock back, so that a very slow link does not block the other waiters.
+func (a *acquisition) prepareGrant(parent context.Context) error {
+	a.undecided = true // A renewal may have reported the grant.
+	ctx, giveBack := context.WithCancel(parent)
+	defer giveBack()
+	defer a.lease.keeper.afterFunc(a.lease.ttl, giveBack).Stop()
+	for ctx.Err() == nil {
+		if !a.lease.isSafeFor(a.lease.ttl / 3) {
+			select {
+			case <-a.lease.renewed:
+			case <-ctx.Done():
+			}
+		} else if token := a.lease.tokenWithoutRun(); !a.defersRun || token == 0 {
+			return nil
+		} else if err := a.startRun(ctx, token); err != nil && ctx.Err() == nil && !hasCode(err, ErrUnavailable) {
+			return err
+		}
+	}
+	if parent.Err() != nil {
+		return waitEnded(parent, "confirming the grant")
+	}
+	return reject(ErrLeaseNotFound, "the grant was not confirmed in time")
+}
+
+func (a *acquisition) startRun(ctx context.Context, token uint64) error {
+	err := a.client.retry(ctx, &request{method: "locks/startRun", body: object{"lock": a.claim.name, "token": token},
+		mayBorrow: true})
+	if a.mayHaveStarted = !hasCode(err, ErrLockHeld); err == nil {
+		a.lease.recordRun(token)
+	} else if hasCode(err, ErrNotHolder) {
+		return reject(ErrLeaseNotFound, "the lock was lost before the run started")
 	}
 	return err
 }
 
-// awaitSafety waits for renewals, because a grant can arrive long after it was made. After one TTL, the client
-// gives the lock back, so that a very slow link does not block the other waiters.
-func (a *acquisition) awaitSafety(ctx context.Context) error {
-	giveBack := make(chan struct{})
-	defer a.lease.keeper.afterFunc(a.lease.ttl, func() { close(giveBack) }).Stop()
-	for !a.lease.isSafeFor(a.lease.ttl / 3) {
-		select {
-		case <-a.lease.renewed:
-		case <-giveBack:
-			return reject(ErrLeaseNotFound, "the lease was not renewed in time after the grant")
-		case <-ctx.Done():
-			return waitEnded(ctx, "waiting for a lease renewal")
-		}
-	}
-	return nil
-}
-
-func (a *acquisition) obtainToken(ctx context.Context) (token number, err error) {
+func (a *acquisition) obtainGrant(ctx context.Context) (claimResult, error) {
 	if !a.claim.queue {
 		result, f := a.send(ctx, "locks/acquire")
-		return result.Token, a.explain(ctx, f)
+		return result, a.explain(ctx, f)
 	}
 	table := a.client.claims
 	w := table.register(a.id())
@@ -114,15 +182,16 @@ func (a *acquisition) obtainToken(ctx context.Context) (token number, err error)
 			return a.waitOnStream(ctx)
 		}
 		if f != nil || result.Token != 0 {
-			return result.Token, a.explain(ctx, f)
+			return result, a.explain(ctx, f)
 		}
 		a.markQueued()
-		if token, f = table.await(ctx, w, result); f == nil || f.class == refused {
-			return token, a.explain(ctx, f)
+		token, f := table.await(ctx, w, result)
+		if f == nil || f.class == refused {
+			return claimResult{Token: token}, a.explain(ctx, f)
 		}
 		switch a.undecided = true; {
 		case ctx.Err() != nil:
-			return 0, waitEnded(ctx, "waiting in the queue")
+			return claimResult{}, waitEnded(ctx, "waiting in the queue")
 		case f == errNoClaimsWatch:
 			return a.waitOnStream(ctx)
 		}
@@ -130,9 +199,13 @@ func (a *acquisition) obtainToken(ctx context.Context) (token number, err error)
 }
 
 func (a *acquisition) markQueued() {
-	a.queued, a.claim.outlastsOutages = true, true
+	a.queued, a.mayHaveStarted, a.claim.outlastsOutages = true, false, true
 	a.lease.recordResponse(0)
+	a.claim.warnOfOwnHolder()
 }
+
+// markAmbiguous records a request that may have been granted immediately.
+func (a *acquisition) markAmbiguous() { a.undecided, a.mayHaveStarted = true, true }
 
 func (a *acquisition) explain(ctx context.Context, f *failure) error {
 	switch {
@@ -159,7 +232,8 @@ func (a *acquisition) send(parent context.Context, method string) (claimResult, 
 	}
 	var result claimResult
 	var last *failure
-	r := &request{method: method, result: &result, hasSlot: true, limit: shorter(firstClaimLimit, c.timeout)}
+	r := &request{method: method, result: &result, hasSlot: true, mayBorrow: true,
+		limit: shorter(firstClaimLimit, c.timeout)}
 	for pace := (backoff{}); last == nil || ctx.Err() == nil; {
 		r.body, r.refreshes, result = a.body(), 0, claimResult{}
 		start := time.Now()
@@ -171,7 +245,10 @@ func (a *acquisition) send(parent context.Context, method string) (claimResult, 
 			result.accessToken = r.token
 			return result, f
 		}
-		if a.undecided = a.undecided || f.class == ambiguous; last == nil || !hasEnded(ctx) {
+		if f.class == ambiguous {
+			a.markAmbiguous()
+		}
+		if last == nil || !hasEnded(ctx) {
 			last = f
 		}
 		if time.Since(start) > r.limit/2 {
@@ -188,19 +265,20 @@ func (a *acquisition) send(parent context.Context, method string) (claimResult, 
 }
 
 // waitOnStream uses a connection for the whole wait. It works below feature level 11.
-func (a *acquisition) waitOnStream(ctx context.Context) (token number, err error) {
+func (a *acquisition) waitOnStream(ctx context.Context) (grant claimResult, err error) {
 	s := &stream{method: "streams/acquire", body: a.body, established: a.queued}
 	s.handle = func(e *event) error {
 		switch e.name {
 		case "queued":
 			a.markQueued()
 		case "granted":
-			token = e.Token
+			grant = claimResult{Token: e.Token, OuterLease: e.OuterLease, RunStarted: e.RunStarted}
 			return errFinished
 		}
 		return nil
 	}
-	err = a.client.runStream(ctx, s)
-	a.undecided = a.undecided || s.ambiguous
-	return token, err
+	if err = a.client.runStream(ctx, s); s.ambiguous {
+		a.markAmbiguous()
+	}
+	return grant, err
 }

@@ -84,6 +84,28 @@ func TestAnUnconfirmedReleaseIsRepeatedBeyondTheTimeoutAndBeforeTheRevocation(t 
 	wantEqual(t, m.next("leases/revoke").Lease, lock.LeaseID())
 }
 
+func TestADeferredRunThatCannotStartIsGivenBackAfterOneTTL(t *testing.T) {
+	const ttl = time.Minute
+	m := startFakeMember(t, "locks/startRun", keepAlive)
+	m.level.Store(13)
+	enqueue, result := m.acquire(holdfast.Once("run"), holdfast.WithTTL(ttl))
+	enqueue.respond(7, 7)
+	m.next("locks/startRun")
+	m.clock.Advance(ttl)
+	wantEqual(t, m.next("locks/cancel").Lease, enqueue.Acquire.Lease)
+	m.expect("locks/enqueue").reject(holdfast.ErrLockHeld)
+	wantError(t, receive(t, result).(error), holdfast.ErrUnknown)
+}
+
+func TestAnImmediateGrantStartsItsRun(t *testing.T) {
+	m := startFakeMember(t)
+	m.level.Store(13)
+	enqueue, result := m.acquire(holdfast.Once("run"))
+	enqueue.output <- `{"token": 7, "runStarted": true}`
+	m.granted(result)
+	wantEqual(t, len(m.queue("locks/startRun")), 0)
+}
+
 type logLines chan string
 
 func (lines logLines) Write(line []byte) (int, error) {

@@ -31,6 +31,8 @@ type request struct {
 	background bool            // the caller paces the retries, so the call ends instead of pausing
 	abandoned  <-chan struct{} // closing it prevents further attempts, but does not interrupt an attempt
 	lateAfter  time.Duration   // of a renewal, which stays open for longer than the member may work on it
+	isQuiet    bool            // the application does not depend on the request, so a failure is not logged
+	mayBorrow  bool            // the request is small, and may use the idle connection of the renewals
 	reason     *endReason      // sent only by retryWithReason
 
 	sessionless bool                    // the client is closed, so no session is available
@@ -162,7 +164,8 @@ func (c *Client) attempt(ctx context.Context, p pool, r *request) (f *failure) {
 			}
 		}
 		f = c.exchange(ctx, p, r)
-		if f == nil || r.anonymous || r.refreshes == 2 || !c.auth.refresh(ctx, r.token, f) {
+		isSpareRenewal := r.isQuiet && p == renewalPool // A spare is not worth a login, or a warning about it.
+		if f == nil || r.anonymous || isSpareRenewal || r.refreshes == 2 || !c.auth.refresh(ctx, r.token, f) {
 			return f
 		}
 		r.refreshes++
@@ -206,7 +209,7 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 	call := object{"timeoutMs": memberTimeout(limit)}
 	r.stamp.addTo(call)
 	r.body["call"] = call
-	body, f := used.post(ctx, p, r.method, r.token, r.body)
+	body, f := used.post(ctx, c.poolFor(r, used, p), r.method, r.token, r.body)
 	if f == nil {
 		defer body.Close()
 		if r.result == nil {
@@ -219,7 +222,9 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 	if f != nil && r.isLate.Load() {
 		return f
 	}
-	r.wasShed = f != nil && f.retryAfter > 0
+	if r.wasShed = f != nil && f.retryAfter > 0; f != nil {
+		f.isQuiet = r.isQuiet
+	}
 	if f != nil || !r.anonymous { // A login does not show that the cluster has a leader.
 		c.record(parent, used, f)
 	}
@@ -227,6 +232,16 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 		c.members.renewalRefused(used)
 	}
 	return f
+}
+
+// poolFor lets an otherwise idle client lock without opening a connection. A cancelled request closes its
+// connection, so the renewals of a held lock never lend theirs.
+func (c *Client) poolFor(r *request, used *route, usual pool) pool {
+	if r.mayBorrow && c.heldLocks.Load() == 0 && c.slots.inUse() == 1 &&
+		!used.direct[callPool].hasIdle() && used.direct[renewalPool].hasIdle() {
+		return renewalPool
+	}
+	return usual
 }
 
 // record updates the route and the outage state after an attempt. A nil failure is a response that needed a
@@ -241,7 +256,9 @@ func (c *Client) record(ctx context.Context, used *route, f *failure) {
 	case f.blamesMember() && ctx.Err() != context.Canceled:
 		c.members.leave(used, f.unsent)
 		f.skipsPause = f.unsent && !used.isDetour && c.members.hasUntried()
-		c.outages.failed(f)
+		if !f.isQuiet {
+			c.outages.failed(f)
+		}
 	}
 }
 

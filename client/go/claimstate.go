@@ -1,13 +1,17 @@
 package holdfast
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 // A claimPhase is the state of the lock claim of a lease.
 //
 //	noClaim -> requested -> queued -> granted -> held <-> downgrading
 //
 // A request can be granted without being queued. A renewal can grant a claim, or move a claim back to requested
-// until the application has received the lock. A release returns to noClaim, and a loss ends the lease.
+// until the application has received the lock. A release returns to noClaim, and a loss ends the lease. From
+// spareLevel, an idle lease is in the phase finished.
 type claimPhase int
 
 const (
@@ -17,15 +21,22 @@ const (
 	claimGranted                // the token is known, but the application has not received it
 	claimHeld                   // the lease ends as soon as it is unsafe
 	claimDowngrading            // like claimHeld, but the cluster may have replaced the token
+	claimFinished               // the lease ends unless renewals keep confirming that it has no claim
 )
 
 // A claimState is what the client believes about the claim of a lease. It is guarded by keeper.mu.
 type claimState struct {
 	phase          claimPhase
 	attempt, token uint64
-	isOrdered      bool   // the request has a sequence number; remains set after the release
-	notify         func() // interrupts the current step of the acquisition, or reports the loss of a held lock
+	runToken       uint64        // the token for which the cluster has recorded a deferred run
+	accepted       instant       // when the application received the lock
+	atMost         time.Duration // the maximum hold time, or 0
+	isOrdered      bool          // the request has a sequence number
+	notify         func()        // interrupts the current step of the acquisition, or reports the end of the lease
 }
+
+// reset keeps only what an idle lease needs.
+func (s *claimState) reset() { *s = claimState{attempt: s.attempt, isOrdered: s.isOrdered} }
 
 func (s *claimState) isHeld() bool { return s.phase == claimHeld || s.phase == claimDowngrading }
 
@@ -34,6 +45,7 @@ type claimEntry struct {
 	Attempt     uint64 `json:"attempt,omitempty"`
 	Token       uint64 `json:"token,omitempty"`
 	Downgrading bool   `json:"downgrading,omitempty"`
+	Finished    bool   `json:"finished,omitempty"`
 }
 
 // A claimVerdict is the leader's response to a claimEntry.
@@ -51,22 +63,40 @@ func (l *lease) startClaim(group uint64) (attempt, sequence uint64) {
 	return l.claim.attempt, sequence
 }
 
-// advanceClaim gives a grant to lock if more than a third of the TTL is safe, and returns the phase. Otherwise
-// the keeper calls interrupt when the acquisition must call advanceClaim again. The result is noClaim if the
-// lease has ended.
-func (l *lease) advanceClaim(lock *Lock, interrupt func()) claimPhase {
+// advanceClaim gives a grant to lock if more than a third of the TTL is safe and a deferred run has started.
+// Otherwise the keeper calls interrupt when the acquisition must call advanceClaim again. The result is the
+// phase, or noClaim if the lease has ended.
+func (l *lease) advanceClaim(lock *Lock, defersRun bool, interrupt func()) claimPhase {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
 	if l.cause != "" {
 		return noClaim
 	}
 	l.claim.notify = interrupt
-	if l.claim.phase == claimGranted && l.safeFor(l.keeper.now()) > l.ttl/3 {
-		lock.token.Store(l.claim.token)
-		l.claim.phase, l.claim.notify = claimHeld, lock.signalLoss
-		l.keeper.scanWithin(l.ttl / 3)
+	isReady := l.claim.phase == claimGranted && (!defersRun || l.claim.runToken == l.claim.token)
+	if now := l.keeper.now(); isReady && l.safeFor(now) > l.ttl/3 {
+		l.accept(lock)
+		l.keeper.scanWithin(l.holdTimeLeft(now))
 	}
 	return l.claim.phase
+}
+
+// tokenWithoutRun returns the token of an undelivered grant for which recordRun has not been called, or 0.
+func (l *lease) tokenWithoutRun() uint64 {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	if l.claim.phase != claimGranted || l.claim.runToken == l.claim.token {
+		return 0
+	}
+	return l.claim.token
+}
+
+func (l *lease) recordRun(token uint64) {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	if l.claim.phase == claimGranted {
+		l.claim.runToken = token
+	}
 }
 
 // recordResponse records the result of a lock request, unless a renewal has already reported the grant. A token
@@ -95,13 +125,15 @@ func (l *lease) recordDowngrade(token uint64, isUndecided bool) {
 	}
 }
 
-// startRelease returns why the lease has ended, or an empty string.
-func (l *lease) startRelease() string {
+// finishClaim makes the lease idle, and reports whether it may become a spare. The keeper calls ended when the
+// lease ends.
+func (l *lease) finishClaim(ended func()) bool {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	l.expireLocked(l.keeper.now())
-	l.claim = claimState{isOrdered: l.claim.isOrdered}
-	return l.cause
+	if l.claim.reset(); l.level >= spareLevel {
+		l.claim.phase, l.claim.notify = claimFinished, ended
+	}
+	return l.level >= spareLevel
 }
 
 // isReusable reports whether the lease of a released lock can serve another request. Without sequence numbers,
@@ -109,19 +141,35 @@ func (l *lease) startRelease() string {
 func (l *lease) isReusable() bool {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	return l.cause == "" && l.claim.isOrdered && l.level >= orderLevel && l.requests < math.MaxUint32
+	return l.cause == "" && l.pins == 0 && l.claim.isOrdered && l.level >= orderLevel && l.requests < math.MaxUint32
 }
 
 // The remaining methods require keeper.mu.
+
+// accept delivers the claim's token to the first handle of a hold.
+func (l *lease) accept(lock *Lock) {
+	lock.token.Store(l.claim.token)
+	lock.handles = []*Lock{lock}
+	l.claim.phase, l.claim.notify = claimHeld, lock.signalLoss
+	l.claim.accepted, l.claim.atMost = l.keeper.now(), lock.atMost
+}
+
+// holdTimeLeft returns the time until a held lock is lost without a renewal.
+func (l *lease) holdTimeLeft(now instant) time.Duration {
+	if l.claim.atMost == 0 {
+		return l.safeFor(now)
+	}
+	return shorter(l.safeFor(now), l.claim.atMost-now.since(l.claim.accepted))
+}
 
 func (l *lease) claimEntry() claimEntry {
 	switch s := &l.claim; {
 	case s.phase == noClaim || l.level < orderLevel:
 		return claimEntry{}
 	case s.isHeld():
-		return claimEntry{s.attempt, s.token, s.phase == claimDowngrading}
+		return claimEntry{Attempt: s.attempt, Token: s.token, Downgrading: s.phase == claimDowngrading}
 	}
-	return claimEntry{Attempt: l.claim.attempt}
+	return claimEntry{Attempt: l.claim.attempt, Finished: l.claim.phase == claimFinished}
 }
 
 // applyVerdict requires that the claim's entry has not changed since the renewal was sent.
@@ -129,7 +177,7 @@ func (l *lease) applyVerdict(verdict claimVerdict) {
 	switch s := &l.claim; {
 	case verdict.Status == "lost":
 		l.endLocked("the cluster did not confirm the claim")
-	case s.phase == noClaim || s.isHeld():
+	case s.phase == noClaim || s.phase == claimFinished || s.isHeld():
 	case verdict.Status == "held" && s.phase == claimGranted:
 		s.token = uint64(verdict.Token)
 	case verdict.Status == "held":
@@ -137,7 +185,7 @@ func (l *lease) applyVerdict(verdict claimVerdict) {
 		s.wake()
 	case verdict.Status == "absent" && s.phase != claimRequested,
 		verdict.Status == "waiting" && s.phase == claimGranted:
-		s.phase = claimRequested
+		s.phase, s.runToken = claimRequested, 0
 		s.wake()
 	}
 }

@@ -14,26 +14,29 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // A Client is a connection to a cluster. Create one client and share it.
 type Client struct {
 	// Constant after New.
-	timeout  time.Duration
-	log      *log.Logger
-	owner    string
-	members  *members
-	auth     *authenticator
-	sessions *sessions
-	keeper   *keeper
-	spares   *spares
-	outages  *outageLog
-	watches  *multiplexer
-	claims   *claimTable
-	slots    *slots
+	timeout   time.Duration
+	log       *log.Logger
+	owner     string
+	inherited []uint64 // the leases of enclosing processes
+	members   *members
+	auth      *authenticator
+	sessions  *sessions
+	keeper    *keeper
+	idle      *idleLeases
+	outages   *outageLog
+	watches   *multiplexer
+	claims    *claimTable
+	slots     *slots
 
 	roundTrip atomicDuration // of the last acknowledged renewal, or 0 without a lease; extends all attempts
+	heldLocks atomic.Int32   // counts the holds whose release has not started
 
 	// A client shuts down in three steps. Close first cancels the operations of the application. The tasks
 	// then have one timeout to clean up, until lingering ends. Finally connected ends, but only when the last
@@ -76,7 +79,9 @@ func newClient(o Options, clock clock, lookup lookupFunc) (*Client, error) {
 		return nil, err
 	}
 	c.sessions = &sessions{client: c, gate: make(gate, 1)}
-	c.spares = &spares{client: c, byTTL: map[time.Duration][]spare{}}
+	if !o.IgnoreEnvironment {
+		c.inherited = inheritedLeases()
+	}
 	c.outages = &outageLog{log: c.log, now: clock.now, messages: make(chan string, 16),
 		recovered: make(chan struct{})}
 	c.watches = &multiplexer{client: c, wake: make(chan struct{}, 1), pending: map[*watch]struct{}{}}
@@ -84,6 +89,7 @@ func newClient(o Options, clock clock, lookup lookupFunc) (*Client, error) {
 	c.keeper = &keeper{client: c, clock: clock, wake: make(chan struct{}, 1), leases: map[uint64]*lease{}}
 	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.lingering, c.stopLingering = context.WithCancel(c.connected)
+	c.idle = newIdleLeases(c)
 	d := &dialer{secure: secure, proxy: o.Proxy, roundTrip: &c.roundTrip, conns: map[*trackedConn]struct{}{}}
 	c.members = newMembers(c.connected, o.Endpoints, d, lookup)
 	discovers := !o.DisableDiscovery && o.Proxy == nil
@@ -109,7 +115,7 @@ func newClient(o Options, clock clock, lookup lookupFunc) (*Client, error) {
 // working with any other context.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
-		c.spares.close()
+		c.idle.close()
 		c.mu.Lock()
 		c.closed = true
 		for cancel := range c.operations {

@@ -115,6 +115,28 @@ func (p *connPool) takeIdle() (c *pooledConn) {
 	return c
 }
 
+// hasIdle accepts a nil pool.
+func (p *connPool) hasIdle() bool {
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.idle) > 0
+}
+
+// reserve takes over an idle connection of the donor, unless the pool has its own. It accepts a nil pool.
+func (p *connPool) reserve() {
+	if p == nil || p.hasIdle() {
+		return
+	}
+	if c := p.donor.takeIdle(); c != nil {
+		if c.pool.Store(p); !c.expected.Swap(false) || !p.put(c) {
+			go c.Close()
+		}
+	}
+}
+
 // put reports whether the pool has kept the connection.
 func (p *connPool) put(c *pooledConn) bool {
 	p.mu.Lock()

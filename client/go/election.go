@@ -7,6 +7,7 @@ type wireLock struct {
 		Token         number
 		Owner, Value  string
 		AskedToResign bool
+		UnlockedBy    string
 	}
 }
 
@@ -34,7 +35,8 @@ type Leadership struct {
 // candidate's address. Campaign behaves like Lock, but also waits if the cluster is unavailable at the start.
 func (c *Client) Campaign(ctx context.Context, name, value string,
 	options ...LockOption) (*Leadership, error) {
-	candidate := &claim{name: name, queue: true, fields: object{"mode": "candidate", "value": value}}
+	candidate := &claim{terms: terms{name: name, mode: "candidate"}, queue: true, outlastsOutages: true,
+		fields: object{"value": value}}
 	lock, err := c.acquire(ctx, candidate, options)
 	if err != nil {
 		return nil, err
@@ -133,6 +135,10 @@ func (o *Observer) Next(ctx context.Context) (Leader, error) { return o.feed.nex
 func (o *Observer) Close() { o.feed.close() }
 
 func leaderWatch(name string, report func(leader Leader, askedToResign bool) error) *watch {
+	return holdersWatch(name, func(e *event) error { return report(leaderOf(e.Locks)) })
+}
+
+func holdersWatch(name string, report func(*event) error) *watch {
 	var after number
 	w := &watch{kind: "locks"}
 	w.options = func() object { return object{"lock": name, "holdersOnly": true, "after": after} }
@@ -141,7 +147,7 @@ func leaderWatch(name string, report func(leader Leader, askedToResign bool) err
 			return nil
 		}
 		after = e.ChangedRevision
-		return report(leaderOf(e.Locks))
+		return report(e)
 	}
 	return w
 }

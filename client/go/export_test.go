@@ -51,6 +51,9 @@ func (c *Client) OpenRenewals() int {
 	return c.keeper.open
 }
 
+// CloseCallConnections has the effect of a pause that exceeds the idle time of the pool.
+func (c *Client) CloseCallConnections() { c.members.renewalRoute().retire(callPool) }
+
 // SetRoundTrip makes the client believe that its last renewal took d.
 func (c *Client) SetRoundTrip(d time.Duration) { c.roundTrip.set(d) }
 

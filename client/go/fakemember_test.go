@@ -31,6 +31,7 @@ type fakeRequest struct {
 	Acquire struct {
 		Lock                     string
 		Lease, Attempt, Sequence uint64
+		Inside, Around           []uint64
 	}
 	Watches []struct {
 		ID     string
@@ -48,8 +49,8 @@ type fakeRequest struct {
 }
 
 type fakeClaim struct {
-	Attempt, Token uint64
-	Downgrading    bool
+	Attempt, Token        uint64
+	Downgrading, Finished bool
 }
 
 func startFakeMember(t *testing.T, scripted ...string) *fakeMember {

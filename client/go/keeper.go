@@ -120,7 +120,7 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 			n.add(l)
 		}
 		if next = shorter(next, l.dueIn(now)); l.claim.isHeld() {
-			next = shorter(next, l.safeFor(now))
+			next = shorter(next, l.holdTimeLeft(now))
 		}
 	}
 	k.nextScan, k.open = k.monotonic().Add(next), k.open+len(renewals)
@@ -130,7 +130,7 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 // newRenewal allows for the last round trip, so that a slow link causes no new connections. It requires k.mu.
 func (k *keeper) newRenewal(ttl time.Duration, now instant) *renewal {
 	lateAfter := longer(shorter(ttl/6, maxLateAfter), shorter(k.client.roundTrip.get()*5/4, ttl/3))
-	return &renewal{request: request{method: "leases/keepAlive", lateAfter: lateAfter},
+	return &renewal{request: request{method: "leases/keepAlive", lateAfter: lateAfter, isQuiet: true},
 		ttl: ttl, sent: now, sentAt: k.monotonic(), jitter: 0.5 + random()/2}
 }
 
@@ -143,7 +143,9 @@ func (k *keeper) markLate(n *renewal) {
 	if k.client.members.setAside(used) {
 		n.setAside = used
 	}
-	k.client.outages.failed(fail(ambiguous, "no response from %s within %v", used, n.lateAfter))
+	if !n.isQuiet {
+		k.client.outages.failed(fail(ambiguous, "no response from %s within %v", used, n.lateAfter))
+	}
 }
 
 // add also schedules the lease's next attempt, in case this renewal is late. It requires keeper.mu.
@@ -155,6 +157,7 @@ func (n *renewal) add(l *lease) {
 		l.pause = l.nextPause()
 	}
 	l.renewal, l.retryAt = n, n.sent.plus(n.lateAfter+n.withJitter(l.nextPause()))
+	n.isQuiet = n.isQuiet && l.claim.phase == claimFinished
 	n.leases, n.claims = append(n.leases, l), append(n.claims, l.claimEntry())
 }
 
@@ -191,7 +194,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 		case f == nil:
 			isNewest = n.apply(i, &result) || isNewest
 		case l.renewal != n: // A newer attempt has taken over.
-		case hasClaims && f.Code == ErrInvalidArgument: // The cluster was restored to an older version.
+		case hasClaims && mayRejectSequence(f.Code): // The cluster was restored to an older version.
 			l.level, l.renewal, l.retryAt = 0, nil, instant{}
 		case f.skipsPause:
 			l.renewal, l.retryAt = nil, instant{}
@@ -214,7 +217,11 @@ func (n *renewal) apply(i int, result *renewalResult) bool {
 	l, verdict := n.leases[i], itemAt(result.Claims, i)
 	isExtended := result.TTLMs[i] > 0
 	if !isExtended && verdict.Status != "lost" {
-		l.endLocked(causeEnded)
+		cause := causeEnded
+		if l.claim.atMost > 0 { // The cluster starts counting before the client does.
+			cause += ", or the maximum hold time has passed"
+		}
+		l.endLocked(cause)
 		return false
 	}
 	isNewest := n.sent.steady >= l.sent.steady

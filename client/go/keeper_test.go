@@ -89,13 +89,13 @@ func TestTheFirstRenewalTakesOverAnIdleConnection(t *testing.T) {
 	m := startFakeMember(t, keepAlive)
 	enqueue, result := m.acquire()
 	enqueue.respond(7, 7)
-	lock := m.granted(result)
+	m.granted(result)
 	renewal := m.renewalAfter(untilRenewal)
 	renewal.judge("held", 7)
 	m.awaitResponses(0)
-	wantError(t, lock.Release(background), nil)
 	wantEqual(t, renewal.connection, enqueue.connection)
-	wantEqual(t, m.next("locks/release").connection != renewal.connection, true)
+	other, _ := m.acquire() // must not borrow the connection of a held lock
+	wantEqual(t, other.connection != renewal.connection, true)
 }
 
 func TestASlowRenewalGivesEachAttemptOfACallMoreTime(t *testing.T) {
@@ -166,11 +166,11 @@ func TestARenewalThatCrossesADowngradeCausesNoLoss(t *testing.T) {
 	downgrade := m.next("locks/downgrade")
 	crossing.judge("lost", 0)
 	crossing = m.next(keepAlive)
-	wantEqual(t, crossing.Claims, []fakeClaim{{attempt, 7, true}})
+	wantEqual(t, crossing.Claims, []fakeClaim{{attempt, 7, true, false}})
 	downgrade.respond(8, 8)
 	wantError(t, receive(t, done), nil)
 	crossing.judge("lost", 0)
-	wantEqual(t, m.next(keepAlive).Claims, []fakeClaim{{attempt, 8, false}})
+	wantEqual(t, m.next(keepAlive).Claims, []fakeClaim{{attempt, 8, false, false}})
 	wantEqual(t, lock.IsSafe(), true)
 }
 

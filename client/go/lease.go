@@ -10,6 +10,9 @@ const (
 	minTTL     = 100 * time.Millisecond
 	orderLevel = 12 // the feature level from which requests have sequence numbers, and renewals have claims
 
+	// The feature levels of finished claims, deferred runs and the maximum hold time.
+	spareLevel, deferRunLevel, atMostLevel = 13, 13, 13
+
 	causeEnded  = "the lease has expired or was revoked"
 	causeLapsed = "the lease was not renewed in time" // only while the lease guards a held lock
 )
@@ -29,6 +32,7 @@ type lease struct {
 	pause    time.Duration // after the last renewal, before jitter; 0 after a success
 	level    number        // the cluster's feature level, or 0 if it is unknown
 	requests uint64        // counts the acquisitions, or the requests of a registration
+	pins     int           // counts the pending requests that name this lease as an enclosing hold
 	claim    claimState
 	status   leaseStatus
 	cause    string // why the lease ended
@@ -161,6 +165,12 @@ func (l *lease) nextSequence() uint64 {
 	return l.requests
 }
 
+func (l *lease) hasLevel(level number) bool {
+	l.keeper.mu.Lock()
+	defer l.keeper.mu.Unlock()
+	return l.level >= level
+}
+
 // stopOrdering records that the cluster has rejected a sequence number.
 func (l *lease) stopOrdering() {
 	l.keeper.mu.Lock()
@@ -187,8 +197,13 @@ func (l *lease) isSafeFor(d time.Duration) bool {
 }
 
 func (l *lease) expireLocked(now instant) {
-	if l.claim.isHeld() && l.safeFor(now) <= 0 {
+	switch s := &l.claim; {
+	case s.isHeld() && l.safeFor(now) <= 0:
 		l.endLocked(causeLapsed)
+	case s.isHeld() && l.holdTimeLeft(now) <= 0:
+		l.endLocked("the maximum hold time of " + s.atMost.String() + " has passed")
+	case s.phase == claimFinished && (l.safeFor(now) <= 0 || l.level < spareLevel):
+		l.endLocked("the cluster did not confirm the idle lease")
 	}
 }
 

@@ -12,70 +12,62 @@ import (
 // A Lock is a granted lock. The client renews the lock's lease until Release is called or the lock is lost.
 type Lock struct {
 	// Constant after the grant.
-	client   *Client
-	name     string
-	lease    *lease // can serve another lock after the release
-	work     context.Context
-	stopWork context.CancelFunc
-	lost     chan struct{}
+	*hold
+	requested string  // one of the hold's names
+	holds     []*hold // the enclosing holds, and then the lock's own hold
+	work      context.Context
+	stopWork  context.CancelFunc
+	lost      chan struct{}
 
-	token       atomic.Uint64
-	reason      atomic.Pointer[endReason] // of the release
 	releasing   atomic.Bool
 	releaseOnce sync.Once
-	logOnce     sync.Once
 	outcome     error // of Release
-
-	// Requests that use the token hold mu for reading. Requests that invalidate the token hold mu for
-	// writing.
-	mu          sync.RWMutex
-	downgrading bool // a downgrade has an unknown outcome, so the token may be outdated
 }
 
 // Name returns the name of the lock.
-func (l *Lock) Name() string { return l.name }
+func (l *Lock) Name() string { return l.requested }
 
 // Token returns the fencing token, which is higher than the token of every earlier grant. A process can pause
 // at any time, so pass the token to the protected resource, and let the resource reject lower tokens.
-func (l *Lock) Token() uint64 { return l.token.Load() }
+func (l *Lock) Token() uint64 {
+	if l.hold == nil { // The tests of an application can pass a zero Lock to its work.
+		return 0
+	}
+	return l.token.Load()
+}
 
 // IsSafe reports whether the lock's lease is certain not to have expired. IsSafe reads a clock that runs
 // during suspend, and depends on no timer. Once IsSafe has returned false, it never returns true again.
 func (l *Lock) IsSafe() bool { return l.lease.check() == "" && !l.releasing.Load() }
 
 // Context returns the context for the protected work. The context is cancelled when the lock is lost or
-// released, when the client is closed, and when the context of the acquiring call ends.
-func (l *Lock) Context() context.Context { return lockContext{l.work, l.lease} }
+// released, when the client is closed, and when the context of the acquiring call ends. A lock request with
+// this context is nested in the lock, as with Inside.
+func (l *Lock) Context() context.Context { return lockContext{l.work, l} }
 
 // A lockContext checks the clock in Err, so that a process that has just resumed notices the loss
 // immediately.
 type lockContext struct {
 	context.Context
-	lease *lease
+	lock *Lock
+}
+
+func (c lockContext) Value(key any) any {
+	if key == (enclosingKey{c.lock.client}) {
+		return c.lock
+	}
+	return c.Context.Value(key)
 }
 
 func (c lockContext) Err() error {
 	if c.Context.Err() == nil {
-		c.lease.check()
+		c.lock.lease.check()
 	}
 	return c.Context.Err()
 }
 
 // Lost returns a channel that is closed when the lock is lost before Release.
 func (l *Lock) Lost() <-chan struct{} { return l.lost }
-
-func (l *Lock) signalLoss() {
-	close(l.lost)
-	l.stopWork()
-	go l.logLoss() // The keeper must not wait for the logger.
-}
-
-// logLoss requires that the lease has ended.
-func (l *Lock) logLoss() {
-	l.logOnce.Do(func() {
-		l.client.log.Printf("holdfast: lost the lock %q with token %d: %s", l.name, l.Token(), l.lease.check())
-	})
-}
 
 func (l *Lock) lostError(cause string) error {
 	return fmt.Errorf("%w: %q with token %d: %s", ErrLockLost, l.name, l.Token(), cause)
@@ -184,13 +176,20 @@ func (l *Lock) Transact(ctx context.Context, txn Txn) (result TxnResult, err err
 }
 
 // Downgrade atomically turns an exclusive lock into a shared lock with a new token. After ErrUnknown, treat
-// the lock as shared, and call Downgrade again or Release.
+// the lock as shared, and call Downgrade again or Release. A lock with several handles from Reenter cannot be
+// downgraded.
 func (l *Lock) Downgrade(ctx context.Context) error {
 	send, err := l.enter(ctx, &l.mu, l.mu.TryLock)
 	if err != nil {
 		return err
 	}
 	defer l.mu.Unlock()
+	if l.isNestedReader {
+		return nil
+	}
+	if l.handleCount() > 1 {
+		return reject(ErrInvalidArgument, "lock %q was re-entered; release its other handles before a downgrade", l.name)
+	}
 	err = l.downgrade(ctx, send)
 	if hasCode(err, ErrNotHolder, ErrLeaseNotFound) {
 		return l.lose()
@@ -207,6 +206,7 @@ func (l *Lock) downgrade(ctx context.Context, send sendFunc) error {
 	err := send(ctx, r)
 	if l.downgrading = err != nil && r.ambiguous; err == nil {
 		l.token.Store(uint64(grant.Token))
+		l.isDowngraded = true
 	}
 	l.lease.recordDowngrade(l.Token(), l.downgrading)
 	return err
@@ -217,27 +217,40 @@ func (l *Lock) downgrade(ctx context.Context, send sendFunc) error {
 //
 // Release ignores the cancellation of ctx, works after Client.Close, and is limited by Options.Timeout. After
 // any other error, the client retries in the background, and the lock is free after its TTL at the latest.
-// Further calls return the same result.
+// Further calls return the same result. After Reenter, only the release of the last handle frees the lock.
 func (l *Lock) Release(ctx context.Context) error {
 	l.releaseOnce.Do(func() {
-		deadline := l.client.deadline()
 		l.releasing.Store(true)
 		l.stopWork()
-		if cause := l.lease.startRelease(); cause != "" {
+		isLast, cause := l.removeHandle(l)
+		if cause != "" {
 			l.outcome = l.lostError(cause)
-		} else {
-			l.outcome = l.release(l.client.connected, deadline)
 		}
-		if l.outcome != nil || !l.client.spares.offer(l.lease) {
-			l.lease.end("the lock was released")
-			l.client.cleanUp(deadline, l.revoke)
+		if isLast {
+			l.endHold()
 		}
 		if errors.Is(l.outcome, ErrLockLost) {
 			l.logLoss()
 		}
-		l.client.addUsers(-1)
 	})
 	return l.outcome
+}
+
+// endHold releases the lock unless it was lost, and then revokes the lease or keeps it for reuse.
+func (l *Lock) endHold() {
+	c, deadline := l.client, l.client.deadline()
+	defer c.addUsers(-1)
+	if c.heldLocks.Add(-1); l.isNestedReader {
+		l.lease.end("the lock was released")
+		return
+	}
+	if l.outcome == nil {
+		l.outcome = l.release(c.connected, deadline)
+	}
+	if l.outcome != nil || !c.idle.offer(l.lease) {
+		l.lease.end("the lock was released")
+		c.cleanUp(deadline, l.revoke)
+	}
 }
 
 // revoke first repeats an unconfirmed release, because revoking the lease of a held lock starts the lock delay.
@@ -252,7 +265,8 @@ func (l *Lock) revoke(ctx context.Context) {
 func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := &request{method: "locks/release", effect: idempotent, deadline: deadline, reason: l.reason.Load()}
+	r := &request{method: "locks/release", effect: idempotent, deadline: deadline, reason: l.reason.Load(),
+		mayBorrow: true}
 	var err error
 	if l.downgrading {
 		ctx, cancel := context.WithDeadline(ctx, deadline)

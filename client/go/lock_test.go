@@ -125,7 +125,7 @@ func TestLocksWithDistinctNamesReuseALeaseAndAConnection(t *testing.T) {
 	wantEqual(t, leases[other.LeaseID()], false)
 	wantError(t, other.Release(background), nil)
 	client.Close()
-	wantEqual(t, leaseCount(server.Endpoint), 0)
+	eventually(t, "the spares are revoked", func() bool { return leaseCount(server.Endpoint) == 0 })
 }
 
 func TestARevokedSpareLeaseIsReplaced(t *testing.T) {

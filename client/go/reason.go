@@ -24,7 +24,11 @@ func failedWith(text string) *endReason {
 
 // MarkFailed makes a later Release report that the work has failed. The cluster's events show up to 200 bytes of
 // text, so do not include secrets. MarkFailed sends no request, and the last call counts.
-func (l *Lock) MarkFailed(text string) { l.reason.Store(failedWith(text)) }
+func (l *Lock) MarkFailed(text string) {
+	if l.hold != nil {
+		l.reason.Store(failedWith(text))
+	}
+}
 
 // MarkFailed is like Lock.MarkFailed, for the deregistration by Close, Drain or Client.Close.
 func (r *Registration) MarkFailed(text string) { r.reason.Store(failedWith(text)) }
@@ -58,7 +62,7 @@ func errorTypeName(err error) string {
 // held, so a rejected request is repeated without the reason. The repetition shares r, which preserves the deadline
 // and the record of ambiguous attempts.
 func (c *Client) retryWithReason(ctx context.Context, l *lease, r *request) error {
-	if r.reason == nil || !l.acceptsReasons() {
+	if r.reason == nil || !l.hasLevel(reasonLevel) {
 		return c.retry(ctx, r)
 	}
 	r.body["reason"] = r.reason
@@ -68,10 +72,4 @@ func (c *Client) retryWithReason(ctx context.Context, l *lease, r *request) erro
 	}
 	delete(r.body, "reason")
 	return c.retry(ctx, r)
-}
-
-func (l *lease) acceptsReasons() bool {
-	l.keeper.mu.Lock()
-	defer l.keeper.mu.Unlock()
-	return l.level >= reasonLevel
 }

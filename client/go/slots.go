@@ -74,6 +74,12 @@ func (s *slots) leave() {
 	s.used--
 }
 
+func (s *slots) inUse() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.used
+}
+
 func (c *Client) noSlot() *failure {
 	return fail(temporary, "waiting for one of %d connections to %s", maxCalls, c.members)
 }

@@ -36,7 +36,8 @@ type event struct {
 	ClusterID, StartRevision, NextRevision, Epoch number
 	ChangedRevision, Revision, Token, HeartbeatMs number
 	Seen                                          struct{ ClusterID, Epoch number }
-	More, Complete, Snapshot                      bool
+	OuterLease                                    number
+	More, Complete, Snapshot, RunStarted          bool
 	Changes                                       []wireChange
 	Lost, Endpoints                               []string
 	Locks                                         []wireLock

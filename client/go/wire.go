@@ -129,6 +129,7 @@ type failure struct {
 	unsent     bool // the connection failed before the request was sent
 	skipsPause bool // the request was not sent, and another address has not failed yet
 	isSilent   bool // a stream delivered no event before its timeout
+	isQuiet    bool // the failure does not count toward an outage
 }
 
 func fail(class class, format string, args ...any) *failure {

@@ -48,23 +48,23 @@ type item struct {
 }
 
 type request struct {
-	ID, Port, Permits                  int
-	Tasks, Locks, Workers, Count       int
-	Op, Key, Prefix, Name, Once, Type  string
-	Service, Instance, Address, Health string
-	Certs, CA, User, Run, Validate     string
-	Zone, Near, URL, Method, Body      string
-	Metadata, Headers                  map[string]string
-	Handle, Release, Weight            *int
-	Endpoints, Also, Failing, Tags     []string
-	Discovery                          *bool
-	Failure                            *string
-	Try, Shared, Fail, Listen          bool
-	Value                              value
-	Expected                           *uint64
-	From                               uint64
-	Compares, Then, Otherwise          []item
-	Default                            json.RawMessage
+	ID, Port, Permits                    int
+	Tasks, Locks, Workers, Count         int
+	Op, Key, Prefix, Name, Once, Type    string
+	Service, Instance, Address, Health   string
+	Certs, CA, User, Run, Validate       string
+	Zone, Near, URL, Method, Body        string
+	Metadata, Headers                    map[string]string
+	Handle, Release, Weight, Inside      *int
+	Endpoints, Also, Failing, Tags       []string
+	Discovery                            *bool
+	Failure                              *string
+	Try, Shared, Fail, Listen, Reentrant bool
+	Value                                value
+	Expected                             *uint64
+	From                                 uint64
+	Compares, Then, Otherwise            []item
+	Default                              json.RawMessage
 
 	PasswordFile string        `json:"password_file"`
 	CacheFile    string        `json:"cache_file"`
@@ -74,6 +74,7 @@ type request struct {
 	Wait         *milliseconds `json:"wait_ms"`
 	Delay        milliseconds  `json:"delay_ms"`
 	AtLeast      milliseconds  `json:"at_least_ms"`
+	AtMost       milliseconds  `json:"at_most_ms"`
 	Keep         *milliseconds `json:"keep_ms"`
 	Check        milliseconds  `json:"check_ms"`
 
@@ -88,6 +89,15 @@ type cancellation struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 }
+
+// valuesOf has the values of another context without its cancellation, so that only the SDK can interrupt the
+// work of an inner lock.
+type valuesOf struct {
+	context.Context
+	source context.Context
+}
+
+func (c valuesOf) Value(key any) any { return c.source.Value(key) }
 
 type adapter struct {
 	handles       sync.Map // by request ID
@@ -106,6 +116,9 @@ func main() {
 			return
 		} else if err != nil {
 			log.Fatal(err)
+		}
+		if r.Inside != nil {
+			r.ctx = valuesOf{r.ctx, a.lock(*r.Inside).Context()}
 		}
 		if r.Op == "lock" || r.Op == "campaign" || r.Op == "lead" {
 			ctx, cancel := context.WithCancel(r.ctx)

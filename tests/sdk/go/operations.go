@@ -51,11 +51,17 @@ func (c *call) opened() any {
 	return handle
 }
 
-func (c *call) lock() *holdfast.Lock {
-	if leadership, ok := c.opened().(*holdfast.Leadership); ok {
-		return leadership.Lock
+func (c *call) lock() *holdfast.Lock { return c.adapter.lock(*c.Handle) }
+
+func (a *adapter) lock(id int) *holdfast.Lock {
+	handle, _ := a.handles.Load(id)
+	switch held := handle.(type) {
+	case *holdfast.Leadership:
+		return held.Lock
+	case runningWork:
+		return held.lock
 	}
-	return c.opened().(*holdfast.Lock)
+	return handle.(*holdfast.Lock)
 }
 
 func (c *call) settings() *holdfast.Settings {
@@ -267,7 +273,14 @@ func typed[T any](c *call, getter func(key string, fallback T) T) (object, error
 
 func lockOptions(c *call) []holdfast.LockOption {
 	options := []holdfast.LockOption{holdfast.WithTTL(c.TTL.duration()), holdfast.Also(c.Also...),
-		holdfast.WithLockDelay(c.Delay.duration()), holdfast.AtLeast(c.AtLeast.duration())}
+		holdfast.WithLockDelay(c.Delay.duration()), holdfast.AtLeast(c.AtLeast.duration()),
+		holdfast.AtMost(c.AtMost.duration())}
+	if c.OutlastOutages {
+		options = append(options, holdfast.OutlastOutages())
+	}
+	if c.Reentrant && c.Inside != nil {
+		options = append(options, holdfast.Reenter(c.adapter.lock(*c.Inside)))
+	}
 	if c.Once != "" {
 		options = append(options, holdfast.Once(c.Once))
 	}

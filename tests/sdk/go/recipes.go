@@ -9,10 +9,15 @@ import (
 
 var errWorkFailed = errors.New("the work failed on request")
 
+type runningWork struct {
+	lock   *holdfast.Lock
+	result chan error
+}
+
 // workUntilFinish is the work of lead and the job of run_once.
 func (c *call) workUntilFinish(ctx context.Context, lock *holdfast.Lock) error {
 	result := make(chan error, 1)
-	c.keep(result)
+	c.keep(runningWork{lock, result})
 	c.emit("started", object{"token": lock.Token()})
 	select {
 	case err := <-result:
@@ -31,7 +36,7 @@ func finish(c *call) (object, error) {
 		other := &request{Handle: c.Release, ctx: c.ctx}
 		_, result = release(&call{c.adapter, other, c.client})
 	}
-	c.opened().(chan error) <- result
+	c.opened().(runningWork).result <- result
 	return nil, nil
 }
 
@@ -48,8 +53,12 @@ func lead(c *call) (object, error) {
 }
 
 func runOnce(c *call) (object, error) {
-	outcome, err := c.client.RunOnce(c.ctx, c.Name, c.Run, c.workUntilFinish, lockOptions(c)...)
-	return describeWork(object{"outcome": outcome}, err)
+	run, err := c.client.RunOnceResult(c.ctx, c.Name, c.Run, c.workUntilFinish, lockOptions(c)...)
+	result := object{"outcome": run.Outcome}
+	if run.Lost {
+		result["lost"] = true
+	}
+	return describeWork(result, err)
 }
 
 func drain(c *call) (object, error) {
