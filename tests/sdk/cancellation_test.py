@@ -30,7 +30,7 @@ class Cancellation(Scenario):
         self.proxy.disconnect()
         if "ok" in response:  # A retry on another connection was faster than the cancellation.
             client.release(lock)
-        self.await_no_leases_except(leases)
+        self.await_no_leases_except(leases, spares=1 if "ok" in response else 0)
         self.assertEqual(self.cluster.lock_state(self.name)["delayMs"], 0, "the cancellation started the lock delay")
 
     def test_closing_ends_waiters_registrations_and_the_session(self):
@@ -69,7 +69,7 @@ class Cancellation(Scenario):
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             print(sum(pool.map(request_and_cancel, range(1000))), "requests were granted before their cancellation", flush=True)
 
-        self.await_no_leases_except(leases)
+        self.await_no_leases_except(leases, spares=1)
         self.assertEqual((self.cluster.tokens(self.name), self.cluster.waiters(self.name)), ([token], []))
         for number in range(12):
             client.release(client.open("lock", name=f"{self.prefix}{number}", ttl_ms=LONG_TTL_MS, **{"try": True}))

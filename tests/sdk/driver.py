@@ -30,6 +30,7 @@ class Driver:
         self.ids = itertools.count(1)
         self.sending = threading.Lock()
         self.operations = {}
+        self.expected_status = 0
         self.received = threading.Condition()  # Guards the fields below.
         self.responses = {}
         self.unread_events = collections.defaultdict(list)
@@ -75,13 +76,18 @@ class Driver:
     def resume(self) -> None:
         self.running.send(signal.SIGCONT)
 
+    def kill(self) -> None:
+        self.expected_status = 128 + signal.SIGKILL
+        self.running.send(signal.SIGKILL)
+        self.running.end(LIMIT)
+
     def stop(self):
         """Checks the exit status, which is how sanitizers and race detectors report their findings."""
         try:
             with contextlib.suppress(BrokenPipeError):
                 self.running.process.stdin.close()
             status = self.running.end(LIMIT)
-            if status != 0:
+            if status != self.expected_status:
                 raise AdapterFailure(f"exit status {status}\nstderr: {self.log()[-6000:]}")
         finally:
             self.running.process.kill()

@@ -5,7 +5,7 @@ from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
 
 
 class Modes(Scenario):
-    def test_an_exclusive_lock_is_granted_in_order_and_leaves_no_lease(self):
+    def test_an_exclusive_lock_is_granted_in_order_and_leaves_only_a_spare_lease(self):
         client = self.connect()
         client.put(self.key, "opens the session")
         leases = self.cluster.leases()
@@ -17,7 +17,7 @@ class Modes(Scenario):
             self.assertTrue(all(client.is_pending(later) for later in locks[position + 1:]))
             client.release(lock)
         self.assertEqual(self.cluster.tokens(self.name), [])
-        self.await_no_leases_except(leases)
+        self.await_no_leases_except(leases, spares=1)
 
     def test_a_try_and_a_wait_limit_give_up_and_leave_nothing(self):
         client = self.connect()

@@ -4,6 +4,7 @@ import http.client
 import json
 import math
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -153,6 +154,14 @@ class Members(WithUsers):
             return None
         return eventually(attempt, f"{method} succeeds", LIMIT)
 
+    def metric(self, name: str) -> float:
+        with request(self.endpoint("n1"), "/metrics") as response:
+            return float(re.search(rf"^{name} (\S+)$", response.read().decode(), re.MULTILINE)[1])
+
+    def writes(self) -> int:
+        """Counts the applied log entries, which include rejected requests."""
+        return int(self.metric("etcd_server_proposals_applied_total"))
+
     def entry(self, key):
         return next(iter(self.call("config/get", get={"range": {"key": key}})["entries"]), None)
 
@@ -200,6 +209,17 @@ class Members(WithUsers):
     def acquire(self, name):
         """Acquires a free lock as another client, and returns the token."""
         return int(self.call("locks/acquire", acquire={"lock": name, "lease": self.grant()})["token"])
+
+    def enqueue(self, name: str, **terms: object) -> str:
+        """Requests a lock as another client without waiting for the grant, and returns the lease."""
+        lease = self.grant()
+        self.call("locks/enqueue", acquire={"lock": name, "lease": lease, "queue": True} | terms)
+        return lease
+
+    def release(self, name: str) -> None:
+        """Releases the token of the only holder."""
+        token, = self.tokens(name)
+        self.call("locks/release", lock=name, token=token)
 
     def lock_state(self, name):
         locks = self.call("locks/show", lock=name, tolerate=["lock_not_found"]).get("locks")

@@ -6,14 +6,6 @@ class Reasons(Scenario):
     def register(self, client):
         return client.open("register", service=self.name, instance="a", address="10.0.0.1", port=80, ttl_ms=LONG_TTL_MS)
 
-    def await_event(self, subject, event_type):
-        """Returns the cause and the reason."""
-        def find():
-            events = self.cluster.call("events/list", filter={subject: self.name})["events"]
-            return next((event for event in events if event["type"] == event_type), None)
-        event = until(find, f"the timeline has {event_type}")
-        return event["cause"], event["reason"]
-
 
 class CurrentLevel(Reasons):
     def test_only_a_marked_lock_or_registration_is_reported_as_failed(self):

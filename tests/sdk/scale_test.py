@@ -1,7 +1,6 @@
 """What a client costs: connections, threads, log entries, and connection attempts during an outage."""
 import contextlib
 import os
-import re
 import resource
 import time
 
@@ -23,10 +22,6 @@ def thread_count(client: Driver) -> int:
 
 
 class Measured(Scenario):
-    def metric(self, name: str) -> float:
-        with request(self.cluster.endpoint("n1"), "/metrics") as response:
-            return float(re.search(rf"^{name} (\S+)$", response.read().decode(), re.MULTILINE)[1])
-
     def assert_granted_in_order(self, client: Driver, locks: list[int]) -> None:
         for position, lock in enumerate(locks):
             self.assertEqual([client.token(lock)], self.cluster.tokens(self.name))
@@ -62,7 +57,8 @@ class Locks(Measured):
         def has_finished() -> bool:
             self.assertLessEqual(thread_count(client), thread_limit, "too many threads")
             return not client.is_pending(contend)
-        eventually(lambda: has_finished() or self.metric("holdfast_lock_waiters") >= TASKS, "all tasks join the queues", TASKS_LIMIT)
+        eventually(lambda: has_finished() or self.cluster.metric("holdfast_lock_waiters") >= TASKS,
+                   "all tasks join the queues", TASKS_LIMIT)
         queued = {lease for lock in LOCKS for lease in self.cluster.waiters(lock)}
         for lock, token in tokens.items():
             self.cluster.call("locks/release", lock=lock, token=token)
@@ -70,14 +66,14 @@ class Locks(Measured):
         result = client.result(contend)
         self.assertEqual((result["succeeded"], result["overlaps"], result["error"]), (TASKS, 0, ""))
         self.assertEqual(len(queued), TASKS, "each task needs its own lease and place")
-        self.await_no_leases_except(leases)
+        self.await_no_leases_except(leases, spares=1)
 
     def test_a_cycle_costs_two_log_entries_for_any_name(self) -> None:
         client, cycles = self.connect_directly(), 200
-        leases, before = self.cluster.leases(), self.metric("etcd_server_proposals_applied_total")
+        leases, before = self.cluster.leases(), self.cluster.writes()
         client.call("cycles", workers=4, count=cycles, prefix=self.prefix)
-        self.await_no_leases_except(leases)
-        entries = self.metric("etcd_server_proposals_applied_total") - before
+        self.await_no_leases_except(leases, spares=1)
+        entries = self.cluster.writes() - before
         self.assertGreaterEqual(entries, 2 * cycles)
         self.assertLess(entries, 2.5 * cycles)  # Each worker also needs a lease, and another lease after a stall.
 
@@ -104,7 +100,7 @@ class Streams(Measured):
         for watch, _ in watches[1:]:
             client.release(watch)
         if self.sdk.uses_http:  # Only reopening the stream removes a watch from the member.
-            until(lambda: self.metric("holdfast_watches") <= 2, "the member drops the closed watches")
+            until(lambda: self.cluster.metric("holdfast_watches") <= 2, "the member drops the closed watches")
         write()
         self.expect_revision(client, watches[0][0], *written[-1])
 
@@ -194,7 +190,7 @@ class LowFeatureLevel(Measured):
     server_options = ("--hold-feature-level",)
 
     def test_waiters_fall_back_to_a_stream_each(self) -> None:
-        self.assertLess(self.metric("holdfast_feature_level"), 11)
+        self.assertLess(self.cluster.metric("holdfast_feature_level"), 11)
         client = self.connect()
         self.assert_granted_in_order(client, [self.hold(client), self.enqueue(client), self.enqueue(client)])
         self.await_no_leases_except(set())

@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import time
 import unittest
+from collections.abc import Iterator
 
 import sdks
 from cluster import eventually
@@ -76,14 +77,15 @@ class Scenario(unittest.TestCase):
 
     def hold(self, client, **options):
         lock = self.lock(client, **options)
-        self.assertIn(client.token(lock), self.cluster.tokens(self.name))
+        self.assertIn(client.token(lock), self.cluster.tokens(options.get("name", self.name)))
         return lock
 
     def enqueue(self, client, op="lock", **options):
         """Like lock(), but waits until the request is in the queue."""
-        before = len(self.cluster.waiters(self.name))
+        name = options.get("name", self.name)
+        before = len(self.cluster.waiters(name))
         lock = client.send(op, **{"name": self.name, "ttl_ms": LONG_TTL_MS} | options)
-        until(lambda: len(self.cluster.waiters(self.name)) > before, "the request joins the queue")
+        until(lambda: len(self.cluster.waiters(name)) > before, "the request joins the queue")
         return lock
 
     def await_one_stream(self):
@@ -94,8 +96,27 @@ class Scenario(unittest.TestCase):
         if self.sdk.uses_http:  # Several samples, because the count also passes 1 while streams are being replaced.
             until(lambda: all(has_one_stream() for _ in range(3)), "all watches share one stream")
 
-    def await_no_leases_except(self, leases):
-        until(lambda: self.cluster.leases() <= leases, "the client's leases are revoked")
+    def await_no_leases_except(self, leases, spares=0):
+        """Up to `spares` other leases may remain, if the cluster lists them as spare."""
+        def are_revoked():
+            others = [lease for lease in self.cluster.call("leases/list")["leases"] if lease["lease"] not in leases]
+            return len(others) <= spares and all(lease["spare"] for lease in others)
+        until(are_revoked, f"the client's leases are revoked, except for {spares} spares")
+
+    @contextlib.contextmanager
+    def expect_writes(self, count: int) -> Iterator[None]:
+        """No lease of the cluster may expire in this block, because an expiry is a write too."""
+        before = self.cluster.writes()
+        yield
+        self.assertEqual(self.cluster.writes() - before, count, "wrong number of writes")
+
+    def await_event(self, subject, event_type):
+        """Returns the cause and the reason."""
+        def find():
+            events = self.cluster.call("events/list", filter={subject: self.name})["events"]
+            return next((event for event in events if event["type"] == event_type), None)
+        event = until(find, f"the timeline has {event_type}")
+        return event["cause"], event["reason"]
 
     @contextlib.contextmanager
     def on_time(self):

@@ -328,6 +328,7 @@ class MissedGrant(Situations):
             self.release_holder()
             self.cluster.revoke(lease)
         yield self.client.outcome(lock)
+        yield self.same_lease(lease)
 
     def when_a_run_misses_the_end_of_its_wait(self) -> Observations:
         """The next snapshot lacks the claim, so the client repeats its request."""
@@ -335,7 +336,7 @@ class MissedGrant(Situations):
         with self.fault():
             # A higher attempt shortens the wait only in the cluster. After its own limit, the client would have only 500 ms left.
             shorter = {"lease": lease, "owner": self.cluster.lock_state(self.name)["queue"][0]["owner"], "attempt": 2 ** 63, "waitMs": 1}
-            self.cluster.call("locks/acquire", acquire={"lock": self.name, "queue": True, "once": "monday"} | shorter,
+            self.cluster.call("locks/acquire", acquire={"lock": self.name, "queue": True, "once": "monday", "deferRun": True} | shorter,
                               tolerate=["wait_timed_out"])
             self.assertFalse(self.cluster.waiters(self.name))
         yield self.client.outcome(lock)
