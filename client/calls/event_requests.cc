@@ -14,8 +14,8 @@ static_assert(static_cast<int>(TimelineEvent::Kind::kPolicy) ==
               static_cast<int>(schema::Events::Kind::POLICY));
 static_assert(static_cast<int>(TimelineEvent::Type::kRuleChanged) ==
               static_cast<int>(schema::Events::Type::RULE_CHANGED));
-static_assert(static_cast<int>(TimelineEvent::Cause::kLostContact) ==
-              static_cast<int>(schema::Events::Cause::LOST_CONTACT));
+static_assert(static_cast<int>(TimelineEvent::Cause::kMaxHoldTime) ==
+              static_cast<int>(schema::Events::Cause::MAX_HOLD_TIME));
 
 void write_timeline_filter(const TimelineOptions& options, schema::Events::Filter::Builder filter) {
   auto kinds = filter.initKinds(static_cast<unsigned>(options.kinds.size()));

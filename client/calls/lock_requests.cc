@@ -170,20 +170,18 @@ kj::Promise<Result<client::LockReport>> inspect_locks(Engine& engine, LockQuery 
   });
 }
 
-kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen,
-                                                    std::function<bool()> is_wanted) {
+kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen) {
   using Report = Result<client::LockReport>;
-  if (!is_wanted()) return Report(fail(Errc::kCancelled, "the watch was cancelled"));
   return ask_for_report(engine, query, seen, kLongPoll)
-      .then([&engine, query, seen, is_wanted](Result<PagedReport> paged) -> kj::Promise<Report> {
+      .then([&engine, query, seen](Result<PagedReport> paged) -> kj::Promise<Report> {
         const bool awaits_rotation = !paged && engine.login().awaits_rotation(paged.error());
         const bool goes_on = paged ? paged->report.digest == seen
                                    : is_safe_to_retry(paged.error().code) || is_unknown(paged.error().code);
         if (!goes_on && !awaits_rotation) return without_pages(std::move(paged));
         Duration pause = awaits_rotation ? kRotationRetryInterval : kAfterFailedPoll;
         if (paged) pause = paged->has_several_pages ? kAfterSameLongReport : kAfterSameReport;
-        return engine.loop().timer().afterDelay(delay(pause)).then([&engine, query, seen, is_wanted] {
-          return await_locks(engine, query, seen, is_wanted);
+        return engine.loop().timer().afterDelay(delay(pause)).then([&engine, query, seen] {
+          return await_locks(engine, query, seen);
         });
       });
 }

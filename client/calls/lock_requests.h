@@ -3,7 +3,6 @@
 #include <kj/async.h>
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -22,10 +21,9 @@ struct LockQuery {
 
 kj::Promise<Result<std::vector<client::LockInfo>>> show_locks(Engine& engine, std::string name);
 kj::Promise<Result<client::LockReport>> inspect_locks(Engine& engine, LockQuery query);
-/// The first report whose digest is not `seen`. It asks on through outages, as long as `is_wanted` says.
-/// Errors: what no waiting mends; kCancelled.
-kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen,
-                                                    std::function<bool()> is_wanted);
+/// The first report whose digest is not `seen`. It asks on through outages.
+/// Errors: what no waiting mends.
+kj::Promise<Result<client::LockReport>> await_locks(Engine& engine, LockQuery query, std::uint64_t seen);
 kj::Promise<Result<std::vector<client::HeldKey>>> list_held_keys(Engine& engine,
                                                                  client::HeldKeyOptions options);
 kj::Promise<Result<bool>> check_lock(Engine& engine, std::string name, Token token);

@@ -78,6 +78,18 @@ kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant dead
       }));
 }
 
+kj::Promise<Result<void>> record_run(Caller& caller, const std::string& lock, Token token, Instant deadline) {
+  return without_value(caller.call<Nothing>(
+      {"start the run of \"" + lock + "\"", session::Repeat::kHarmless, deadline},
+      [lock, token](const Attempt& attempt) {
+        auto request = attempt.link.locks().startRunRequest();
+        attempt.fill(request.initCall());
+        request.setLock(as_text(lock));
+        request.setToken(token.value());
+        return ask_for_outcome<Nothing>(kj::mv(request), [](schema::Done::Reader) { return Nothing{}; });
+      }));
+}
+
 kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant deadline,
                                         std::function<bool()> is_safe) {
   Request about{"release \"" + release.lock + "\"", session::Repeat::kHarmless, deadline, true};

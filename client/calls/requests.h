@@ -39,6 +39,8 @@ struct Claim {
   std::uint64_t sequence = 0;
 };
 kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant deadline);
+/// Records the deferred run of a holder. Errors: kLockHeld if another holder has started the run; kNotHolder.
+kj::Promise<Result<void>> record_run(Caller& caller, const std::string& lock, Token token, Instant deadline);
 struct Release {
   std::string lock;
   Token token;

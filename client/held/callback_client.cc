@@ -51,14 +51,17 @@ CallbackClient::Cancel CallbackClient::resolve(std::string service, ResolveOptio
                                                 std::move(done));
 }
 
-template <typename Guard, typename Request>
-CallbackClient::Cancel CallbackClient::acquire(Request request, Done<Guard> done) const {
-  Result<sdk::LockWish> wish = Lock::Impl::prepare(std::move(request));
-  if (wish && (wish->options.reentrant || wish->options.keep_waiting)) {
+template <typename Guard>
+CallbackClient::Cancel detail::LockAccess::acquire(const std::shared_ptr<sdk::Runtime>& runtime,
+                                                   sdk::LockWish request, CallbackClient::Done<Guard> done) {
+  const bool needs_thread =
+      request.options.keep_waiting || (request.options.reentrant && request.options.inside == nullptr);
+  Result<sdk::LockWish> wish = Lock::Impl::prepare(*runtime, std::move(request));
+  if (wish && needs_thread) {
     wish = tl::unexpected(
         Error{Errc::kInvalidArgument, "lock \"" + wish->name +
                                           "\": an asynchronous request belongs to no thread, so it cannot "
-                                          "use the options reentrant or keep_waiting"});
+                                          "use the option keep_waiting, or reentrant without inside"});
   }
   if (!wish) {
     done(tl::unexpected(std::move(wish.error())));
@@ -66,29 +69,36 @@ CallbackClient::Cancel CallbackClient::acquire(Request request, Done<Guard> done
   }
   auto start = [wish = *std::move(wish)](sdk::Engine& engine, sdk::CancelHook& hook) mutable {
     const std::uint64_t number = engine.next_number();
-    wish.thread = number;  // the locks of other operations on the same thread do not enclose this request
     hook = [&engine, number] {
       if (auto* claim = engine.find<sdk::LockClaim>(number)) claim->cancel_wait();
     };
     return Lock::Impl::begin_claim(engine, number, std::move(wish));
   };
-  auto granted = [runtime = runtime_, done = std::move(done)](Result<sdk::HeldLock> held) {
+  auto granted = [runtime, done = std::move(done)](Result<sdk::HeldLock> held) {
     if (!held) return done(tl::unexpected(std::move(held.error())));
     done(Guard(
         Lock(std::make_unique<Lock::Impl>(runtime, *std::move(held), OnDestruction::kReleaseInBackground))));
   };
-  return sdk::start_operation<sdk::HeldLock>(runtime_, std::move(start), holdfast::Errc::kUnknown,
+  return sdk::start_operation<sdk::HeldLock>(runtime, std::move(start), holdfast::Errc::kUnknown,
                                              std::move(granted));
 }
 
+template CallbackClient::Cancel detail::LockAccess::acquire<Lock>(const std::shared_ptr<sdk::Runtime>&,
+                                                                  sdk::LockWish, CallbackClient::Done<Lock>);
+template CallbackClient::Cancel detail::LockAccess::acquire<Leadership>(const std::shared_ptr<sdk::Runtime>&,
+                                                                        sdk::LockWish,
+                                                                        CallbackClient::Done<Leadership>);
+
 CallbackClient::Cancel CallbackClient::lock(std::string name, LockOptions options, Done<Lock> done) const {
-  return acquire<Lock>(sdk::LockWish{std::move(name), std::move(options)}, std::move(done));
+  return detail::LockAccess::acquire<Lock>(runtime_, sdk::LockWish{std::move(name), std::move(options)},
+                                           std::move(done));
 }
 
 CallbackClient::Cancel CallbackClient::campaign(std::string name, std::string value, LockOptions options,
                                                 std::function<void()> on_asked_to_resign,
                                                 Done<Leadership> done) const {
-  return acquire<Leadership>(
+  return detail::LockAccess::acquire<Leadership>(
+      runtime_,
       sdk::LockWish{std::move(name), std::move(options), std::move(value), std::move(on_asked_to_resign)},
       std::move(done));
 }
@@ -108,6 +118,23 @@ void CallbackClient::release(Lock lock, Done<void> done) {
   auto call = lock.impl_->prepare_release({});
   if (!call) return done(tl::unexpected(std::move(call.error())));
   sdk::start_call<void>(lock.impl_->runtime(), *std::move(call), holdfast::Errc::kUnknown, std::move(done));
+}
+
+CallbackClient::Cancel CallbackClient::wait_lost(const Lock& lock, Done<void> done) {
+  const sdk::HeldLock& held = lock.impl_->held();
+  auto call = [number = held.number,
+               guard = held.guard](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
+    if (auto* claim = engine.find<sdk::LockClaim>(number)) return claim->wait_lost(guard);
+    return sdk::LockClaim::released_before_loss();
+  };
+  return sdk::start_call<void>(lock.impl_->runtime(), call, holdfast::Errc::kCancelled, std::move(done));
+}
+
+CallbackClient::Cancel CallbackClient::proclaim(const Leadership& leadership, std::string value,
+                                                Done<void> done) {
+  const Lock::Impl& impl = *leadership.impl_;
+  return sdk::start_call<void>(impl.runtime(), impl.prepare_proclaim(std::move(value)),
+                               holdfast::Errc::kUnknown, std::move(done));
 }
 
 }  // namespace holdfast::client

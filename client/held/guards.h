@@ -14,6 +14,7 @@
 #include "client/held/lock_claim.h"
 #include "client/held/registration_keeper.h"
 #include "client/runtime.h"
+#include "holdfast/callback_client.h"
 #include "holdfast/lock.h"
 #include "holdfast/registration.h"
 #include "holdfast/watch.h"
@@ -46,8 +47,8 @@ class Lock::Impl {
   template <typename T>
   using Start = std::function<kj::Promise<holdfast::Result<T>>(sdk::Engine&)>;
 
-  /// Validates the options, and adds the leases of enclosing `holdfast lock` commands.
-  static Result<sdk::LockWish> prepare(sdk::LockWish wish);
+  /// Validates the options, resolves `inside`, and adds the leases of enclosing `holdfast lock` commands.
+  static Result<sdk::LockWish> prepare(const sdk::Runtime& runtime, sdk::LockWish wish);
   /// Blocks as the wish says.
   static Result<Lock> acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::LockWish wish);
   /// Thread: the I/O thread.
@@ -64,11 +65,12 @@ class Lock::Impl {
   const sdk::HeldLock& held() const { return held_; }
   /// Other guards of a reentrant lock may keep its lease after this one's release.
   Duration safe_for() const { return released_ ? Duration(0) : held_.lease->safe_for(); }
+  bool is_released() const { return released_; }
   LeaseId expose_lease();
   void set_end_reason(EndReason reason);
   bool has_end_reason() const { return exception_.has_reason(); }
   Result<void> release(sdk::ReleaseOptions options = {});
-  Result<void> proclaim(std::string value);
+  Start<void> prepare_proclaim(std::string value) const;
   /// The guard counts as released from this call on, so the result must be started. Errors: kNotHolder.
   Result<Start<void>> prepare_release(sdk::ReleaseOptions options);
   /// Errors: kNotHolder.
@@ -82,6 +84,16 @@ class Lock::Impl {
   UnreportedException exception_{on_destruction_};
   std::atomic<bool> released_ = false;
   std::atomic<bool> is_lease_exposed_ = false;  // before the release
+};
+
+/// What the recipes and the asynchronous calls need beyond a lock's public functions.
+struct detail::LockAccess {
+  /// Starts a request whose guard releases in the background. `Guard` is Lock or Leadership.
+  template <typename Guard>
+  static CallbackClient::Cancel acquire(const std::shared_ptr<sdk::Runtime>& runtime, sdk::LockWish request,
+                                        CallbackClient::Done<Guard> done);
+  /// Whether the work has released its guard or moved it elsewhere.
+  static bool is_given_up(const Lock& lock) { return !lock.impl_ || lock.impl_->is_released(); }
 };
 
 class Registration::Impl {

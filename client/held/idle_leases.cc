@@ -8,7 +8,9 @@
 namespace holdfast::sdk {
 
 namespace {
-constexpr milliseconds kIdleLeaseTime{1000};
+constexpr std::size_t kMostSpares = 4;
+/// A review visits every idle lease, and a burst can leave thousands.
+constexpr milliseconds kBetweenReviews{20};
 }  // namespace
 
 IdleLeases::IdleLeases(net::EventLoop& loop, LeaseKeeper& keeper, Callback<void(LeaseId)> revoke)
@@ -16,9 +18,11 @@ IdleLeases::IdleLeases(net::EventLoop& loop, LeaseKeeper& keeper, Callback<void(
 
 void IdleLeases::add(std::shared_ptr<session::Lease> lease, const LeaseState& released) {
   auto state = released.for_next_holder();
-  keeper_.keep(lease, {state, [state](const Error& why) { state->lose(why); }});
-  idle_.push_front({std::move(lease), std::move(state), now() + kIdleLeaseTime});
-  revoke_due(now());
+  const auto review_soon = [this](const auto&) { review_at(now()); };
+  keeper_.keep(lease, {.state = state, .on_lost = review_soon, .on_renewed = review_soon, .is_idle = true});
+  const Instant at = now();
+  review_at(lease->idle_until(at, false));
+  idle_.push_front({std::move(lease), std::move(state), at});
 }
 
 std::optional<IdleLeases::Idle> IdleLeases::take(milliseconds ttl) {
@@ -43,17 +47,43 @@ void IdleLeases::unpin(const std::vector<LeaseId>& leases) {
   }
 }
 
-void IdleLeases::revoke_due(Instant time) {
-  for (; !idle_.empty() && idle_.back().revoke_at <= time; idle_.pop_back()) {
-    const LeaseId lease = idle_.back().lease->id();
-    keeper_.drop(lease);
-    revoke_(lease);
+void IdleLeases::revoke_all() {
+  for (const Idle& idle : std::exchange(idle_, {})) give_up(*idle.lease);
+}
+
+void IdleLeases::review() {
+  const Instant at = now();
+  Instant next = kNever;
+  std::vector<milliseconds> spare_ttls;
+  for (auto idle = idle_.begin(); idle != idle_.end();) {
+    const session::Lease& lease = *idle->lease;
+    const bool is_spare = spare_ttls.size() < kMostSpares && !idle->state->is_exposed() &&
+                          std::ranges::count(spare_ttls, lease.ttl()) == 0;
+    const Instant until = lease.idle_until(idle->since, is_spare);
+    if (until <= at || lease.is_over()) {
+      give_up(lease);
+      idle = idle_.erase(idle);
+      continue;
+    }
+    if (is_spare) spare_ttls.push_back(lease.ttl());
+    next = std::min(next, until);
+    ++idle;
   }
-  if (idle_.empty() || std::exchange(is_alarm_set_, true)) return;
-  alarm_.set_after(idle_.back().revoke_at - time, [this] {
-    is_alarm_set_ = false;
-    revoke_due(now());
-  });
+  next_review_ = kNever;
+  review_at(std::max<Instant>(next, at + kBetweenReviews));
+}
+
+void IdleLeases::review_at(Instant time) {
+  if (time >= next_review_) return;
+  next_review_ = time;
+  alarm_.set_after(std::max(time - now(), Duration(0)), [this] { review(); });
+}
+
+/// A lease that could not be renewed is left to expire, because a failed revocation would log an outage.
+void IdleLeases::give_up(const session::Lease& lease) {
+  keeper_.drop(lease.id());
+  if (lease.safe_for(now()) > Duration(0) || lease.state() == session::Lease::State::kRefuted)
+    revoke_(lease.id());
 }
 
 }  // namespace holdfast::sdk

@@ -16,14 +16,14 @@
 
 namespace holdfast::sdk {
 
-/// Keeps the leases of released locks for a short time. A busy client reuses them for any lock, so a lock
-/// cycle costs two writes instead of four. Thread: the I/O thread.
+/// Keeps the leases of finished claims, so that the next request for any lock is granted in one write.
+/// Ref: docs/internals/client-protocol.md, "Reusing a lease". Thread: the I/O thread.
 class IdleLeases {
  public:
   struct Idle {
     std::shared_ptr<session::Lease> lease;  // owners: this entry and the keeper
     std::shared_ptr<LeaseState> state;      // the same owners
-    Instant revoke_at;
+    Instant since;
   };
 
   IdleLeases(net::EventLoop& loop, LeaseKeeper& keeper, Callback<void(LeaseId)> revoke);
@@ -33,21 +33,25 @@ class IdleLeases {
   /// Returns: a lease that the keeper is renewing, if there is one with this TTL.
   std::optional<Idle> take(milliseconds ttl);
 
-  /// A lease is not reused while a claim names it in `around`, because that could report a false deadlock.
+  /// A lease is not reused while a pending request names it in `inside` or `around`, because the request
+  /// would appear to be nested in an unrelated hold.
   void pin(const std::vector<LeaseId>& leases);
   void unpin(const std::vector<LeaseId>& leases);
 
-  void revoke_all() { revoke_due(kNever); }
+  void revoke_all();
 
  private:
-  void revoke_due(Instant time);
+  /// Gives up the leases whose idle time is over.
+  void review();
+  void review_at(Instant time);
+  void give_up(const session::Lease& lease);
 
   LeaseKeeper& keeper_;
   Callback<void(LeaseId)> revoke_;
   std::list<Idle> idle_;  // the most recent first
   std::map<LeaseId, std::size_t> pins_;
   net::Alarm alarm_;
-  bool is_alarm_set_ = false;
+  Instant next_review_ = kNever;
 };
 
 }  // namespace holdfast::sdk

@@ -58,11 +58,6 @@ void LeaseKeeper::watch_for_lapse(const session::Lease& lease) {
   if (channel_.current().get() == nullptr) channel_.stay_connected();
 }
 
-void LeaseKeeper::expose(LeaseId lease) {
-  const auto found = kept_.find(lease);
-  if (found != kept_.end() && found->second.user.state) found->second.user.state->expose();
-}
-
 void LeaseKeeper::tick() {
   const Instant at = now();
   std::vector<std::shared_ptr<session::Lease>> over;
@@ -177,10 +172,17 @@ void LeaseKeeper::answered(const Batch& batch, const std::vector<session::Renewa
   }
 }
 
+bool LeaseKeeper::is_in_use(const Batch& batch) const {
+  return std::ranges::any_of(batch.leases, [this](const auto& lease) {
+    const auto found = kept_.find(lease->id());
+    return found != kept_.end() && !found->second.user.is_idle;
+  });
+}
+
 void LeaseKeeper::failed(Batch& batch, Link* link, const std::string& why) {
   if (std::exchange(batch.has_failed, true)) return;
   is_failing_ = true;
-  if (link != nullptr) channel_.leave(*link, why);
+  if (link != nullptr && is_in_use(batch)) channel_.leave(*link, why);
   const Instant at = now();
   for (const auto& lease : batch.leases) lease->attempt_failed(at);
 }
@@ -188,6 +190,7 @@ void LeaseKeeper::failed(Batch& batch, Link* link, const std::string& why) {
 void LeaseKeeper::refused(const std::shared_ptr<Batch>& batch, const Error& why) {
   failed(*batch, nullptr, {});
   if (why.code == Errc::kInvalidToken) rejected_token_ = batch->token;
+  if (!is_in_use(*batch)) return;
   // A user needs no permission to renew the user's own leases.
   if (why.code == Errc::kPermissionDenied) login_.user_removed();
   if (!login_.retries_after(why.code, batch->sent.front().sent_at)) return give_up(*batch, why);

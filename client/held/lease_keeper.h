@@ -30,6 +30,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
     /// a lapse, and otherwise kLeaseNotFound.
     Callback<void(Error)> on_lost = {};
     Callback<void(const session::Renewed&)> on_renewed = {};  ///< must not call keep() or drop()
+    bool is_idle = false;  ///< a failed renewal is not an outage or a rejected login
   };
 
   /// Errors: as BootAlarm.
@@ -39,8 +40,6 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   void keep(std::shared_ptr<session::Lease> lease, User user);
   /// Call after the lease has started to guard a lock, so that a lapse is reported on time.
   void watch_for_lapse(const session::Lease& lease);
-  /// Calls LeaseState::expose() if the lease is kept.
-  void expose(LeaseId lease);
   /// Stops the renewals and the callbacks. Does nothing if the lease is not kept.
   void drop(LeaseId lease) { kept_.erase(lease); }
   /// What became of the last attempts to reach each member.
@@ -69,6 +68,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> send(std::shared_ptr<Batch> batch, kj::Own<Link> link);
   kj::Promise<Results> ask(Batch& batch, Link& link);
   void answered(const Batch& batch, const std::vector<session::RenewalResult>& results);
+  bool is_in_use(const Batch& batch) const;
   void failed(Batch& batch, Link* link, const std::string& why);
   void refused(const std::shared_ptr<Batch>& batch, const Error& why);
   void give_up(const Batch& batch, const Error& why);

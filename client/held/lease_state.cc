@@ -27,6 +27,12 @@ bool LeaseState::wait_lost(Duration limit) const {
                            [this]() { return lost_.has_value(); });
 }
 
+std::optional<Error> LeaseState::loss() const {
+  if (is_forked()) return Error{Errc::kInvalidArgument, "the lease belongs to the parent process", {}};
+  std::lock_guard guard(mutex_);
+  return lost_;
+}
+
 std::shared_ptr<LeaseState> LeaseState::for_next_holder() const {
   auto next = make_fork_safe<LeaseState>(lease(), Instant::min());
   next->is_exposed_ = is_exposed_;

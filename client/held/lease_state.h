@@ -28,6 +28,7 @@ class LeaseState {
   Duration safe_for() const;
   /// Waits until it is lost, at most `limit`. Returns: true if it is lost.
   bool wait_lost(Duration limit) const;
+  std::optional<Error> loss() const;
 
   /// Prevents the reuse of the lease, because other code knows its ID and may attach something to it.
   void expose() const { *is_exposed_ = true; }

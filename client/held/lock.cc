@@ -62,13 +62,15 @@ Result<Leadership> Client::campaign(std::string name, std::string value, LockOpt
       .map([](Lock lock) { return Leadership(std::move(lock)); });
 }
 
-Result<sdk::LockWish> Lock::Impl::prepare(sdk::LockWish wish) {
+Result<sdk::LockWish> Lock::Impl::prepare(const sdk::Runtime& runtime, sdk::LockWish wish) {
   const std::string& name = wish.name;
   LockOptions& options = wish.options;
   if (wish.value) {
-    if (options.shared || options.permits != 0 || options.reentrant || options.at_least != milliseconds(0)) {
+    if (options.shared || options.permits != 0 || options.reentrant || options.at_least != milliseconds(0) ||
+        options.at_most != milliseconds(0)) {
       return wrong_options(
-          name, "an election candidate cannot use the options shared, permits, reentrant or at_least");
+          name,
+          "an election candidate cannot use the options shared, permits, reentrant, at_least or at_most");
     }
     options.outlast_outages = true;
   }
@@ -79,6 +81,15 @@ Result<sdk::LockWish> Lock::Impl::prepare(sdk::LockWish wish) {
   if (options.at_least < milliseconds(0))
     return wrong_options(name, "the option at_least cannot be negative");
   if (options.keep < milliseconds(0)) return wrong_options(name, "the option keep cannot be negative");
+  if (options.at_most < milliseconds(0)) return wrong_options(name, "the option at_most cannot be negative");
+  if (const Lock* const inside = std::exchange(options.inside, nullptr)) {
+    const Impl* const outer = inside->impl_.get();
+    if (outer == nullptr || outer->runtime_.get() != &runtime)
+      return wrong_options(name,
+                           "the option inside must point to a lock of the same client that was not moved");
+    wish.outer = outer->held_.outer;
+    if (!outer->released_) wish.outer.push_back(outer->held_.number);
+  }
   for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
   wish.inside = wish.around;
   return wish;
@@ -87,8 +98,13 @@ Result<sdk::LockWish> Lock::Impl::prepare(sdk::LockWish wish) {
 kj::Promise<holdfast::Result<sdk::HeldLock>> Lock::Impl::begin_claim(sdk::Engine& engine,
                                                                      std::uint64_t number,
                                                                      sdk::LockWish wish) {
+  std::erase_if(wish.outer, [&engine](std::uint64_t outer) { return !engine.find<sdk::LockClaim>(outer); });
   if (wish.options.reentrant) {
-    if (const auto own = engine.held_locks().of_same_thread(wish.claim())) {
+    for (const std::uint64_t outer : wish.outer) {
+      auto& claim = *engine.find<sdk::LockClaim>(outer);
+      if (claim.guards_any_of(wish)) return claim.enter_again(number, wish);
+    }
+    if (const auto own = engine.held_locks().own_holder(wish.claim())) {
       return engine.find<sdk::LockClaim>(*own)->enter_again(number, wish);
     }
   }
@@ -98,7 +114,7 @@ kj::Promise<holdfast::Result<sdk::HeldLock>> Lock::Impl::begin_claim(sdk::Engine
 
 /// `runtime` is a copy: another thread may close the client while this one waits.
 Result<Lock> Lock::Impl::acquire(std::shared_ptr<sdk::Runtime> runtime, sdk::LockWish wish) {
-  auto prepared = prepare(std::move(wish));
+  auto prepared = prepare(*runtime, std::move(wish));
   if (!prepared) return tl::unexpected(std::move(prepared.error()));
   wish = *std::move(prepared);
   if (auto refused = runtime->begin()) {
@@ -225,10 +241,14 @@ LeaseId Lock::Impl::expose_lease() {
   return {is_lease_exposed_ ? held_.lease->lease().value() : std::numeric_limits<std::uint64_t>::max()};
 }
 
-Result<void> Lock::Impl::proclaim(std::string value) {
-  const auto start = [name = held_.name, token = held_.token(), value = std::move(value)](
-                         sdk::Engine& engine) { return sdk::proclaim(engine, name, token, value); };
-  return runtime_->run<std::uint64_t>(start, holdfast::Errc::kUnknown).map([](std::uint64_t) {});
+Lock::Impl::Start<void> Lock::Impl::prepare_proclaim(std::string value) const {
+  return [name = held_.name, token = held_.token(), value = std::move(value)](sdk::Engine& engine) {
+    return sdk::proclaim(engine, name, token, value)
+        .then([](holdfast::Result<std::uint64_t> revision) -> holdfast::Result<void> {
+          if (!revision) return fail(std::move(revision.error()));
+          return {};
+        });
+  };
 }
 
 const std::string& Lock::name() const { return impl_->held().name; }
@@ -240,6 +260,10 @@ milliseconds Lock::safe_for() const { return in_ms(impl_->safe_for()); }
 bool Lock::wait_lost(milliseconds limit) const {
   return impl_->held().lease->wait_lost(sdk::clamp_limit(limit));
 }
+std::optional<Error> Lock::loss() const {
+  const auto why = impl_->held().lease->loss();
+  return why ? std::optional(sdk::to_public(*why)) : std::nullopt;
+}
 Result<TransactionResult> Lock::transact(const Transaction& transaction) const {
   return impl_->prepare_transact(transaction).and_then([this](Impl::Start<TransactionResult> start) {
     return impl_->runtime()->run<TransactionResult>(std::move(start), holdfast::Errc::kUnknown);
@@ -250,7 +274,9 @@ bool Lock::has_end_reason() const { return impl_->has_end_reason(); }
 Result<void> Lock::release() { return impl_->release(); }
 Result<void> Lock::cancel() { return impl_->release({.cancel = true}); }
 
-Result<void> Leadership::proclaim(std::string value) { return impl_->proclaim(std::move(value)); }
+Result<void> Leadership::proclaim(std::string value) {
+  return impl_->runtime()->run<void>(impl_->prepare_proclaim(std::move(value)), holdfast::Errc::kUnknown);
+}
 Result<void> Leadership::hand_to(std::string successor) { return impl_->release({std::move(successor)}); }
 
 }  // namespace holdfast::client

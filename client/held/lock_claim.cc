@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "client/calls/errors.h"
 #include "client/calls/lock_requests.h"
 #include "client/calls/requests.h"
@@ -16,8 +17,8 @@ namespace holdfast::sdk {
 namespace {
 
 constexpr milliseconds kDowngradeRetryPause{500};
-/// How long closing the client waits for the lease of a cancelled request, in order to revoke it.
-constexpr milliseconds kLateLeaseWait{250};
+/// The cluster starts a maximum hold time before the client does, so a renewal can find its end first.
+constexpr milliseconds kMaximumHoldSkew{1000};
 /// A leader that may not read its lock may get that right.
 constexpr milliseconds kAfterRefusedLook{5000};
 
@@ -35,12 +36,7 @@ LockClaim::LockClaim(Engine& engine, std::uint64_t number, LockWish wish)
       wish_(with_own_leases(std::move(wish), engine.held_locks())),
       deadline_(!options_.queue ? engine.call_deadline()
                 : options_.wait ? now() + clamp_limit(*options_.wait)
-                                : kNever) {
-  for (const LeaseId lease : wish_.inside) engine_.keeper().expose(lease);
-  engine_.idle_leases().pin(wish_.around);
-}
-
-LockClaim::~LockClaim() noexcept(false) { engine_.idle_leases().unpin(wish_.around); }
+                                : kNever) {}
 
 Result<HeldLock> LockClaim::start_holding() {
   outage_ended();
@@ -49,23 +45,32 @@ Result<HeldLock> LockClaim::start_holding() {
   claim.lease = lease_state_->lease();
   engine_.held_locks().add(number_, std::move(claim));
   guards_.emplace(number_, Guard{options_.on_lost, options_.shared});
-  if (wish_.on_asked_to_resign || wish_.interrupt) {
+  if (wish_.value && (wish_.on_asked_to_resign || wish_.interrupt)) {
     listening_ = listen_for_resignation(0).eagerlyEvaluate(nullptr);
   }
-  return HeldLock{number_, number_, name_, claim_.token(), lease_state_, !own_lease()};
+  if (options_.at_most > milliseconds(0)) {
+    hold_ends_at_ = now() + options_.at_most;
+    limiting_hold_ = engine_.loop()
+                         .timer()
+                         .afterDelay(delay(options_.at_most))
+                         .then([this] { end_maximum_hold(); })
+                         .eagerlyEvaluate(nullptr);
+  }
+  return HeldLock{number_, number_, name_, claim_.token(), lease_state_, !own_lease(), wish_.outer};
 }
 
 Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wish) {
+  if (claim_.state() != State::kHeld || !lease_state_->is_safe())
+    return fail(named(Errc::kNotHolder, "the lock was lost, so it cannot be re-entered"));
   const std::vector<std::string> held = wish_.claim().locks;
   const std::vector<std::string> asked = wish.claim().locks;
   const auto is_held = [&held](const std::string& lock) {
     return std::find(held.begin(), held.end(), lock) != held.end();
   };
-  const bool is_shared = options_.shared || claim_.downgrade() != Downgrade::kNone;
-  const bool has_mode = options_.permits == wish.options.permits && (!is_shared || wish.options.shared);
+  const bool has_mode = options_.permits == wish.options.permits && (!is_shared() || wish.options.shared);
   if (!has_mode || !std::all_of(asked.begin(), asked.end(), is_held)) {
     return fail(named(Errc::kInvalidArgument,
-                      "this thread already holds the lock in another mode, or without some of the requested "
+                      "the caller already holds the lock in another mode, or without some of the requested "
                       "locks, so waiting would deadlock; release the lock first"));
   }
   if (wish.options.at_least > options_.at_least) {
@@ -73,8 +78,14 @@ Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wis
         named(Errc::kInvalidArgument,
               "a reentrant request cannot extend the minimum hold time; set at_least in the first request"));
   }
+  if (const milliseconds limit = wish.options.at_most;
+      limit > milliseconds(0) && (options_.at_most == milliseconds(0) || limit < options_.at_most)) {
+    return fail(
+        named(Errc::kInvalidArgument,
+              "a reentrant request cannot shorten the maximum hold time; set at_most in the first request"));
+  }
   guards_.emplace(guard, Guard{wish.options.on_lost, wish.options.shared});
-  HeldLock entered{number_, guard, wish.name, claim_.token(), lease_state_, !own_lease()};
+  HeldLock entered{number_, guard, wish.name, claim_.token(), lease_state_, !own_lease(), wish.outer};
   if (wish_.is_exclusive() && wish.options.shared) {
     if (!read_token_) read_token_ = std::make_shared<std::atomic<Token>>(claim_.token());
     entered.read_token = read_token_;
@@ -83,7 +94,7 @@ Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wis
 }
 
 kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
-  return await_locks(engine_, {name_, {.holders_only = true}}, seen, [] { return true; })
+  return await_locks(engine_, {name_, {.holders_only = true}}, seen)
       .then([this](const Result<client::LockReport>& report) -> kj::Promise<void> {
         if (!report) {
           return engine_.loop().timer().afterDelay(delay(kAfterRefusedLook)).then([this]() {
@@ -105,7 +116,7 @@ void LockClaim::stop_holding() {
 }
 
 kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, ReleaseOptions options) {
-  guards_.erase(guard);
+  if (auto released = guards_.extract(guard)) released.mapped().end_waits(released_before_loss());
   if (claim_.state() != State::kHeld) {
     if (guards_.empty()) discard();
     return Result<void>(fail(named(Errc::kNotHolder, "the lock was lost before it was released")));
@@ -119,6 +130,16 @@ kj::Promise<Result<void>> LockClaim::release(std::uint64_t guard, ReleaseOptions
     discard();
     return result;
   });
+}
+
+kj::Promise<Result<void>> LockClaim::wait_lost(std::uint64_t guard) {
+  const auto found = guards_.find(guard);
+  if (found == guards_.end()) return released_before_loss();
+  if (claim_.state() != State::kHeld) return Result<void>();
+  auto lost = kj::newPromiseAndFulfiller<Result<void>>();
+  found->second.waits.remove_if([](auto& wait) { return !wait->isWaiting(); });
+  found->second.waits.push_back(kj::mv(lost.fulfiller));
+  return kj::mv(lost.promise);
 }
 
 void LockClaim::set_end_reason(client::EndReason reason) {
@@ -215,7 +236,7 @@ void LockClaim::close() {
   } else if (claim_.state() == State::kHeld || claim_.state() == State::kReleasing) {
     stop_holding();
     claim_.begin_release();
-    lease_state_->lose({Errc::kCancelled, "the client was closed", {}});
+    signal_loss({Errc::kCancelled, "the client was closed", {}});
     // Revoking the lease without a release would start the lock delay.
     is_closed_ = true;
     engine_.remote_release(end_hold().then([this](const Result<void>& result) { hold_ended(result); }));
@@ -233,12 +254,31 @@ void LockClaim::cancel_wait() {
 }
 
 void LockClaim::lease_lost(Error why) {
+  if (claim_.state() == State::kHeld && why.code == Errc::kLeaseNotFound &&
+      now() + std::min(options_.at_most / 10, kMaximumHoldSkew) >= hold_ends_at_)
+    return end_maximum_hold();
   claim_.lost();
   if (claim_.state() == State::kRestarting && interrupt_.get() != nullptr) interrupt_->fulfill();
-  if (claim_.state() != State::kLost) return;
-  stop_holding();
+  if (claim_.state() == State::kLost) report_loss(why);
+}
+
+void LockClaim::end_maximum_hold() {
+  if (claim_.state() != State::kHeld) return;
+  claim_.maximum_hold_ended();
+  report_loss({Errc::kLimitExceeded,
+               "the maximum hold time of " + duration_text(options_.at_most) + " has passed",
+               {}});
+}
+
+void LockClaim::signal_loss(const Error& why) {
   lease_state_->lose(why);
   if (wish_.interrupt) wish_.interrupt();
+  for (auto& guard : guards_) guard.second.end_waits({});
+}
+
+void LockClaim::report_loss(const Error& why) {
+  stop_holding();
+  signal_loss(why);
   if (why.code == Errc::kUnavailable) set_end_reason({client::EndReason::Kind::kLostContact});
   engine_.warn("lost the lock \"" + name_ + "\": " + why.message);
   withdraw();
@@ -267,10 +307,7 @@ void LockClaim::revoke_when_granted() {
     if (!granted) return kj::READY_NOW;
     return revoke_lease(engine.caller(), granted->lease, engine.call_deadline()).ignoreResult();
   };
-  auto revoked = granting.addBranch().then(std::move(revoke)).fork();
-  engine_.spawn(revoked.addBranch());
-  engine_.remote_release(
-      revoked.addBranch().exclusiveJoin(engine_.loop().timer().afterDelay(delay(kLateLeaseWait))));
+  engine_.release_unused(granting.addBranch().then(std::move(revoke)));
 }
 
 void LockClaim::withdraw() {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,6 +31,7 @@ struct HeldLock {
   Token granted_token;
   std::shared_ptr<LeaseState> lease;  // owners: the claim and the guard that the user holds
   bool is_nested = false;
+  std::vector<std::uint64_t> outer = {};  ///< as in LockWish
   /// Only for a read guard of an exclusive claim, whose token changes with a downgrade.
   std::shared_ptr<const std::atomic<Token>> read_token = {};  // owners: the claim and its read guards
 
@@ -49,17 +51,24 @@ struct ReleaseOptions {
 class LockClaim final : public Task {
  public:
   LockClaim(Engine& engine, std::uint64_t number, LockWish wish);
-  ~LockClaim() noexcept(false) override;
 
   /// Errors: kLockHeld, kWaitTimedOut, kCancelled, kUnavailable, kUnknown (given up, but it may be granted
   /// until that was said). After an error the claim discards itself.
   kj::Promise<Result<HeldLock>> acquire();
-  /// Another guard, for the thread that holds it. Errors: kInvalidArgument, if it wishes for more than it
-  /// has.
+  /// Whether the application has a guard of this claim, even a lost one, for one of the requested locks.
+  bool guards_any_of(const LockWish& wish) const {
+    return !guards_.empty() && wish_.claim().meets(wish.claim());
+  }
+  /// Another guard for the holder. Errors: kInvalidArgument if the request needs more than the hold has;
+  /// kNotHolder.
   Result<HeldLock> enter_again(std::uint64_t guard, const LockWish& wish);
   /// With the last guard: releases, gives up the lease, and discards the claim. With the last write guard:
   /// downgrades. Errors: kNotHolder, kUnavailable, kUnknown.
   kj::Promise<Result<void>> release(std::uint64_t guard, ReleaseOptions options);
+
+  /// Done when the lock is lost. Errors: kCancelled when the guard is released.
+  kj::Promise<Result<void>> wait_lost(std::uint64_t guard);
+  static Result<void> released_before_loss() { return fail(Errc::kCancelled, "the lock was released"); }
 
   /// For the release or the revocation that ends the hold.
   void set_end_reason(client::EndReason reason);
@@ -78,10 +87,17 @@ class LockClaim final : public Task {
   struct Guard {
     std::function<void(const client::Error&)> on_lost;
     bool is_reader;
+    std::list<kj::Own<kj::PromiseFulfiller<Result<void>>>> waits = {};  ///< of wait_lost()
+
+    void end_waits(const Result<void>& result) {
+      for (auto& wait : waits) wait->fulfill(kj::cp(result));
+    }
   };
 
   // Until the grant: lock_claim_acquire.cc.
 
+  /// Logs once if the requester holds a requested lock. Unless the request `is_queued`, the modes decide.
+  void warn_of_own_holder(bool is_queued);
   /// Ends a limited wait in whichever step it is.
   kj::Promise<Held> end_of_wait();
   kj::Promise<Held> end_after_grace();
@@ -100,6 +116,7 @@ class LockClaim final : public Task {
   Exchange<LockGrant> ask(const Attempt& attempt);
   kj::Promise<Reply> after_failure(Link& link, Error error, bool silent, Instant sent_at);
   kj::Promise<Held> rejected(Error error);
+  kj::Promise<Held> start_run();
   kj::Promise<Held> granted_nested(LockGrant grant);
   void renewed(const session::Renewed& news);
   /// Done when a renewal or the loss of the lease requires the next step.
@@ -118,6 +135,7 @@ class LockClaim final : public Task {
   Held start_holding();
   kj::Promise<void> listen_for_resignation(std::uint64_t seen);
   void stop_holding();
+  bool is_shared() const { return options_.shared || claim_.downgrade() != Downgrade::kNone; }
   bool needs_downgrade() const;
   kj::Promise<Result<void>> downgrade();
   Result<void> downgraded(Result<Token> token, bool is_retry);
@@ -127,6 +145,10 @@ class LockClaim final : public Task {
   /// Keeps the lease for reuse, or gives it up.
   void hold_ended(const Result<void>& result);
   void lease_lost(Error why);
+  void end_maximum_hold();
+  void report_loss(const Error& why);
+  /// Notifies the work in the ways that bypass the executor.
+  void signal_loss(const Error& why);
   void discard();
   void leave_nothing();
   void revoke_when_granted();
@@ -144,14 +166,16 @@ class LockClaim final : public Task {
   const client::LockOptions& options_ = wish_.options;
   const Instant deadline_;  ///< of the wait in the queue; kNever: as long as it takes
 
-  session::Claim claim_{number_};
+  session::Claim claim_{number_, options_.queue && !options_.once.empty()};
   std::shared_ptr<LeaseState> lease_state_;  // owners: see HeldLock
   std::map<std::uint64_t, Guard> guards_;
   std::shared_ptr<std::atomic<Token>> read_token_;  // owners: see HeldLock
   std::unique_ptr<OuterHold> outer_;                ///< of a nested reader
   ReleaseOptions release_options_;                  ///< of the last guard
   client::EndReason end_reason_;
-  bool is_closed_ = false;  ///< the release that close() started uses the claim until the engine ends
+  Instant hold_ends_at_ = kNever;  ///< by the maximum hold time
+  bool has_warned_ = false;        ///< of its own holder
+  bool is_closed_ = false;         ///< the release that close() started uses the claim until the engine ends
   /// Since the cluster was last seen to be in order.
   std::optional<session::Retry> trouble_;
   /// An outage that the wait outlasts, and that was reported to the user.
@@ -161,6 +185,7 @@ class LockClaim final : public Task {
   kj::Own<kj::PromiseFulfiller<void>> cancelled_;
   kj::Own<kj::PromiseFulfiller<void>> interrupt_;
   kj::Promise<void> listening_ = nullptr;
+  kj::Promise<void> limiting_hold_ = nullptr;
   kj::Promise<void> following_outer_ = nullptr;
   kj::Promise<void> retrying_downgrade_ = nullptr;
 };

@@ -33,8 +33,9 @@ constexpr milliseconds kBetweenLooks{100};
 bool may_pass(Errc code) { return is_unknown(code) || is_safe_to_retry(code); }
 
 /// The feature level that a member must support for the request.
-std::uint16_t level_of_claim(const client::LockOptions& options, std::uint64_t sequence) {
-  return options.keep != milliseconds(0) ? kCleanupLevel : level_of_sequence(sequence);
+std::uint16_t level_of_claim(const client::LockOptions& options, const session::Claim& claim) {
+  if (options.at_most != milliseconds(0) || claim.defers_run()) return kDeferredRunsLevel;
+  return options.keep != milliseconds(0) ? kCleanupLevel : level_of_sequence(claim.sequence());
 }
 
 }  // namespace
@@ -50,15 +51,34 @@ kj::Promise<Result<HeldLock>> LockClaim::acquire() {
   auto given_up = cancelled.promise.then(
       [this]() { return Held(fail(named(Errc::kCancelled, "the wait was cancelled"))); });
   if (deadline_ != kNever) given_up = given_up.exclusiveJoin(end_of_wait());
+  warn_of_own_holder(false);
+  engine_.idle_leases().pin(wish_.inside);
+  engine_.idle_leases().pin(wish_.around);
   // The attempt numbers of a reused lease rise, because this claim is newer than every released claim.
   if (auto idle = engine_.idle_leases().take(options_.ttl))
     use(std::move(idle->lease), std::move(idle->state), true);
   return advance().exclusiveJoin(kj::mv(given_up)).then([this](Held held) -> Held {
+    engine_.idle_leases().unpin(wish_.inside);
+    engine_.idle_leases().unpin(wish_.around);
     if (held) return held;
     leave_nothing();
     engine_.discard(number_);
     return fail(with_honest_outcome(std::move(held.error())));
   });
+}
+
+void LockClaim::warn_of_own_holder(bool is_queued) {
+  if (has_warned_ || wish_.around.empty() || now() >= deadline_) return;
+  const auto number = engine_.held_locks().own_holder(wish_.claim());
+  if (!number) return;
+  const LockClaim& holder = *engine_.find<LockClaim>(*number);
+  const bool may_share =
+      (options_.shared && holder.is_shared()) || std::min(options_.permits, holder.options_.permits) > 1;
+  // A request for a recorded run is rejected without a wait.
+  if (!is_queued && (may_share || !options_.once.empty())) return;
+  has_warned_ = true;
+  engine_.warn("the request for the lock \"" + name_ +
+               "\" waits for its own holder; release the lock first, or set the option reentrant");
 }
 
 kj::Promise<Result<HeldLock>> LockClaim::end_of_wait() {
@@ -110,6 +130,8 @@ kj::Promise<Result<HeldLock>> LockClaim::advance() {
       return interrupted()
           .exclusiveJoin(engine_.loop().timer().afterDelay(delay(now(), claim_.give_back_at())))
           .then([this] { return advance(); });
+    case State::kStartingRun:
+      return start_run();
     case State::kRestarting:
       return restart();
     default:
@@ -163,6 +185,7 @@ void LockClaim::renewed(const session::Renewed& news) {
   const State before = claim_.state();
   claim_.renewed(news, now());
   const State state = claim_.state();
+  if (state == State::kWaiting && before != state) warn_of_own_holder(true);
   if (state == State::kGranted || (state == State::kRequesting && before != state)) interrupt_->fulfill();
 }
 
@@ -197,14 +220,14 @@ kj::Promise<Result<HeldLock>> LockClaim::request() {
         if (!reply || !claim_.is_pending()) return advance();
         if (!*reply) return rejected(std::move(reply->error()));
         if ((*reply)->outer_lease) return granted_nested(**reply);
-        claim_.granted((*reply)->token, now());
+        claim_.granted((*reply)->token, now(), (*reply)->is_run_started);
         return advance();
       });
 }
 
 kj::Promise<Result<LockGrant>> LockClaim::try_once() {
   Request about{"lock \"" + name_ + "\"", Repeat::kHarmless, deadline_, true};
-  about.feature_level = level_of_claim(options_, claim_.sequence());
+  about.feature_level = level_of_claim(options_, claim_);
   return engine_.caller()
       .call<LockGrant>(std::move(about),
                        [this](const Attempt& attempt) {
@@ -234,7 +257,7 @@ kj::Promise<Result<LockGrant>> LockClaim::wait_over(kj::Own<Link> link) {
     bool silent = false;
   };
   Link& used = *link;
-  if (auto supported = used.check_level(level_of_claim(options_, claim_.sequence())); !supported)
+  if (auto supported = used.check_level(level_of_claim(options_, claim_)); !supported)
     return Reply(fail(std::move(supported).error()));
   auto useless = link->useless().then([]() {
     return Ended{fail(Errc::kUnknown, "the member stopped responding, or its leader changed"), true};
@@ -263,7 +286,7 @@ Exchange<LockGrant> LockClaim::ask(const Attempt& attempt) {
   if (options_.queue && deadline_ != kNever) {
     wait = std::max(std::chrono::duration_cast<milliseconds>(deadline_ - now()), milliseconds(0));
   }
-  return ask_for_lock(attempt, wish_, remote_claim(), wait);
+  return ask_for_lock(attempt, wish_, remote_claim(), wait, claim_.defers_run());
 }
 
 kj::Promise<Result<LockGrant>> LockClaim::after_failure(Link& link, Error error, bool silent,
@@ -303,6 +326,10 @@ kj::Promise<Result<LockGrant>> LockClaim::after_failure(Link& link, Error error,
 
 kj::Promise<Result<HeldLock>> LockClaim::rejected(Error error) {
   if (!claim_.rejected(error.code)) return advance();
+  if (claim_.finish_rejected(error.code, now())) {
+    engine_.idle_leases().add(claim_.lease(), *lease_state_);
+    claim_.withdraw();  // leaves the lease, which needs no cleanup
+  }
   const bool is_busy = error.code == Errc::kLockHeld || error.code == Errc::kWaitTimedOut;
   if (!is_busy || options_.once.empty() || !claim_.has_open_requests()) return Held(fail(std::move(error)));
   // The repeated request would have returned an earlier grant, unless an operator has unlocked it. The
@@ -311,6 +338,20 @@ kj::Promise<Result<HeldLock>> LockClaim::rejected(Error error) {
       .then([this, error = std::move(error)](const Result<std::vector<milliseconds>>& ttls) -> Held {
         if (ttls && ttls->size() == 1 && ttls->front() > milliseconds(0)) claim_.requests_settled();
         return fail(error);
+      });
+}
+
+kj::Promise<Result<HeldLock>> LockClaim::start_run() {
+  return record_run(engine_.caller(), name_, claim_.token(), claim_.give_back_at())
+      .exclusiveJoin(
+          interrupted().then([] { return Result<void>(fail(Errc::kNotHolder, "the lease ended")); }))
+      .then([this](Result<void> started) -> kj::Promise<Held> {
+        if (started) {
+          claim_.run_started();
+        } else if (claim_.run_rejected(started.error().code)) {
+          return Held(fail(std::move(started.error())));
+        }
+        return advance();
       });
 }
 

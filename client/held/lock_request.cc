@@ -23,6 +23,8 @@ struct AcquireRecord {
     std::vector<LeaseId> inside;
     milliseconds at_least;
     milliseconds keep;
+    bool defers_run;
+    milliseconds at_most;
   };
 
   std::string lock;
@@ -53,7 +55,7 @@ bool is_unknown_mode(const Error& error) {
 }  // namespace
 
 HeldLocks::Claim LockWish::claim() const {
-  HeldLocks::Claim made{thread, options.also};
+  HeldLocks::Claim made{thread, options.also, {}, outer};
   made.locks.push_back(name);
   return made;
 }
@@ -74,24 +76,25 @@ LockWish with_own_leases(LockWish request, const HeldLocks& held) {
 }
 
 Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, const Claim& claim,
-                                 std::optional<milliseconds> wait) {
+                                 std::optional<milliseconds> wait, bool defers_run) {
   const client::LockOptions& options = request.options;
   auto message = attempt.link.locks().acquireRequest();
   attempt.fill(message.initCall());
-  const AcquireRecord record{request.name,
-                             claim.lease,
-                             mode_of(request),
-                             options.owner,
-                             options.queue,
-                             wait,
-                             claim.attempt,
-                             options.also,
-                             {options.permits, options.lock_delay, options.once, request.value.value_or(""),
-                              request.around, request.inside, options.at_least, options.keep},
-                             claim.sequence};
+  const AcquireRecord record{
+      request.name,
+      claim.lease,
+      mode_of(request),
+      options.owner,
+      options.queue,
+      wait,
+      claim.attempt,
+      options.also,
+      {options.permits, options.lock_delay, options.once, request.value.value_or(""), request.around,
+       request.inside, options.at_least, options.keep, defers_run, options.at_most},
+      claim.sequence};
   write_lock_request(record, message.initAcquire());
   auto exchange = ask_for_outcome<LockGrant>(kj::mv(message), [](schema::Locks::Grant::Reader grant) {
-    return LockGrant{Token(grant.getToken()), LeaseId(grant.getOuterLease())};
+    return LockGrant{Token(grant.getToken()), LeaseId(grant.getOuterLease()), grant.getRunStarted()};
   });
   if (options.at_least == milliseconds(0)) return exchange;
   return std::move(exchange).then([](Result<LockGrant> grant) -> Result<LockGrant> {

@@ -21,7 +21,8 @@ struct LockWish {
   client::LockOptions options;
   std::optional<std::string> value = {};  ///< of a candidate
   std::function<void()> on_asked_to_resign = {};
-  std::uint64_t thread = 0;
+  std::uint64_t thread = 0;               ///< zero: an asynchronous request
+  std::vector<std::uint64_t> outer = {};  ///< the claims that `options.inside` stands for, the innermost last
   std::vector<LeaseId> around = {};  ///< only for deadlock reports, so it may list unrelated threads' leases
   std::vector<LeaseId> inside = {};  ///< the holds that enclose this call, which affect when it is granted
   /// Runs after a loss or a request to resign. It bypasses the executor, which the leader's work may block.
@@ -37,10 +38,11 @@ LockWish with_own_leases(LockWish request, const HeldLocks& held);
 struct LockGrant {
   Token token;
   LeaseId outer_lease;  ///< not zero: the request was granted as a nested reader of this lease's hold
+  bool is_run_started = false;
 };
 
 /// One attempt to acquire the lock. `wait` limits the time in the queue.
 Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request, const Claim& claim,
-                                 std::optional<milliseconds> wait);
+                                 std::optional<milliseconds> wait, bool defers_run);
 
 }  // namespace holdfast::sdk

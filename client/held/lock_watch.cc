@@ -1,11 +1,13 @@
-#include <algorithm>
-#include <atomic>
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "client/calls/lock_requests.h"
 #include "client/client_impl.h"
+#include "client/clock.h"
+#include "client/held/event_queue.h"
 #include "client/held/guards.h"
+#include "client/held/pending_read.h"
 #include "holdfast/election.h"
 #include "holdfast/lock_report.h"
 
@@ -48,55 +50,80 @@ class LockWatch::Impl {
         query_(std::move(query)),
         seen_(first.digest),
         first_(std::move(first)) {}
-  ~Impl() { *is_wanted_ = false; }
+  ~Impl() {
+    if (cancel_request_) cancel_request_();
+    responses_->cancel();
+  }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  Result<std::optional<LockReport>> next(milliseconds limit) {
+  Result<std::optional<LockReport>> next(std::optional<Duration> limit) {
     if (first_) return std::exchange(first_, std::nullopt);
-    if (auto refused = runtime_->begin()) return tl::unexpected(*std::move(refused));
-    if (!asked_) {
-      asked_ = runtime_->launch<LockReport>(
-          [query = query_, seen = seen_, is_wanted = is_wanted_](sdk::Engine& engine) {
-            return sdk::await_locks(engine, query, seen, [is_wanted] { return is_wanted->load(); });
-          });
-    }
-    if (!asked_->wait(std::clamp<milliseconds>(limit, milliseconds(0), 365 * kLongWait))) return std::nullopt;
-    Result<LockReport> report = runtime_->finish(*std::exchange(asked_, nullptr), holdfast::Errc::kCancelled);
-    if (!report) return tl::unexpected(std::move(report).error());
-    seen_ = report->digest;
-    return *std::move(report);
+    if (auto refused = limit == Duration(0) ? sdk::begin_async(*runtime_) : runtime_->begin())
+      return tl::unexpected(*std::move(refused));
+    if (!cancel_request_) cancel_request_ = request_change();
+    auto popped = responses_->pop(limit);
+    if (!popped) return tl::unexpected(std::move(popped).error());
+    std::optional<Response>& response = *popped;
+    if (!response) return std::nullopt;
+    cancel_request_ = nullptr;
+    if (!response->report) return tl::unexpected(std::move(response->report).error());
+    seen_ = response->report->digest;
+    return *std::move(response->report);
   }
 
+  Result<std::optional<Leader>> next_leader(std::optional<milliseconds> limit) {
+    const WaitLimit time(limit);
+    while (true) {
+      const auto changed = next(time.left());
+      if (!changed) return tl::unexpected(changed.error());
+      const std::optional<LockReport>& report = *changed;
+      if (!report) return std::nullopt;
+      if (Leader leader = leader_in(*report); last_leader_ != leader) return last_leader_ = std::move(leader);
+    }
+  }
+
+  void notify_once(std::function<void()> wake) { responses_->notify_once(std::move(wake)); }
+  const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
+
  private:
+  struct Response {
+    Result<LockReport> report;
+  };
+
+  sdk::CancelOperation request_change() const {
+    return sdk::start_call<LockReport>(
+        runtime_,
+        [query = query_, seen = seen_](sdk::Engine& engine) { return sdk::await_locks(engine, query, seen); },
+        holdfast::Errc::kCancelled,
+        [responses = responses_](Result<LockReport> report) { responses->replace({std::move(report)}); });
+  }
+
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   const sdk::LockQuery query_;
-  // Owners of both: this, and the question on the I/O thread.
-  const std::shared_ptr<std::atomic<bool>> is_wanted_ = std::make_shared<std::atomic<bool>>(true);
-  std::shared_ptr<sdk::Awaited<LockReport>> asked_;
+  // Owners: this, and the request on the I/O thread.
+  const std::shared_ptr<sdk::EventQueue<Response>> responses_ =
+      sdk::make_fork_safe<sdk::EventQueue<Response>>(1U, nullptr);
+  sdk::CancelOperation cancel_request_;  ///< empty: no request is open
   std::uint64_t seen_;
   std::optional<LockReport> first_;
+  std::optional<Leader> last_leader_;
 };
 
-LockWatch::LockWatch(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+LockWatch::LockWatch(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 LockWatch::LockWatch(LockWatch&&) noexcept = default;
 LockWatch& LockWatch::operator=(LockWatch&&) noexcept = default;
 LockWatch::~LockWatch() = default;
 
 Result<LockReport> LockWatch::next() { return next_of<LockReport>(*this); }
-Result<std::optional<LockReport>> LockWatch::next(milliseconds limit) { return impl_->next(limit); }
+Result<std::optional<LockReport>> LockWatch::next(milliseconds limit) {
+  return impl_->next(sdk::clamp_limit(limit));
+}
 
 Result<Leader> LeaderWatch::next() { return next_of<Leader>(*this); }
 
 Result<std::optional<Leader>> LeaderWatch::next(milliseconds limit) {
-  const WaitLimit time(limit);
-  while (true) {
-    const auto next = watch_.next(std::chrono::ceil<milliseconds>(time.left().value_or(limit)));
-    if (!next) return tl::unexpected(next.error());
-    const std::optional<LockReport>& report = *next;
-    if (!report) return std::nullopt;
-    if (Leader leader = leader_in(*report); last_ != leader) return last_ = std::move(leader);
-  }
+  return watch_.impl_->next_leader(limit);
 }
 
 Result<std::vector<LockInfo>> Client::locks(std::string_view name) {
@@ -113,7 +140,7 @@ Result<LockReport> Client::inspect_locks(std::string_view name, InspectOptions o
 
 Result<LockWatch> Client::watch_locks(std::string_view name, InspectOptions options) {
   return inspect_locks(name, options).map([&](LockReport first) {
-    return LockWatch(std::make_unique<LockWatch::Impl>(
+    return LockWatch(std::make_shared<LockWatch::Impl>(
         impl_->runtime, sdk::LockQuery{std::string(name), options}, std::move(first)));
   });
 }
@@ -148,6 +175,26 @@ Result<LeaderWatch> Client::observe(std::string_view name) {
   return check_election(name)
       .and_then([&] { return watch_locks(name, {.holders_only = true}); })
       .map([](LockWatch watch) { return LeaderWatch(std::move(watch)); });
+}
+
+CallbackClient::Cancel CallbackClient::observe(std::string name, Done<LeaderWatch> done) const {
+  if (auto valid = check_election(name); !valid) {
+    done(tl::unexpected(std::move(valid).error()));
+    return [] {};
+  }
+  const sdk::LockQuery query{std::move(name), {.holders_only = true}};
+  auto open = [runtime = runtime_, query, done = std::move(done)](Result<LockReport> first) {
+    if (!first) return done(tl::unexpected(std::move(first).error()));
+    done(LeaderWatch(LockWatch(std::make_shared<LockWatch::Impl>(runtime, query, *std::move(first)))));
+  };
+  return sdk::start_call<LockReport>(
+      runtime_, [query](sdk::Engine& engine) { return sdk::inspect_locks(engine, query); },
+      holdfast::Errc::kCancelled, std::move(open));
+}
+
+CallbackClient::Cancel CallbackClient::next_leader(LeaderWatch& watch, Done<Leader> done) {
+  return sdk::PendingRead<Leader, LockWatch::Impl>::start(watch.watch_.impl_, &LockWatch::Impl::next_leader,
+                                                          std::move(done));
 }
 
 Result<void> Client::proclaim(std::string_view name, std::uint64_t token, std::string value) {

@@ -2,6 +2,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <stop_token>
 #include <utility>
 
 #include "client/runtime.h"
@@ -39,6 +41,11 @@ class Completion {
   const Errc if_cut_short_;
 };
 
+/// As Runtime::begin(), but the I/O thread may start an asynchronous operation too.
+inline std::optional<client::Error> begin_async(Runtime& runtime) {
+  return runtime.on_io_thread() && !runtime.is_forked() ? std::nullopt : runtime.begin();
+}
+
 /// Runs `start(engine, cancel_hook)` on the I/O thread, and passes the result that it promises to `done`.
 /// `runtime` is a copy, because `done` may destroy the guard that it came from before this function returns.
 template <typename T, typename Start>
@@ -46,7 +53,7 @@ CancelOperation start_operation(std::shared_ptr<Runtime> runtime, Start start, E
                                 client::CallbackClient::Done<T> done) {
   auto completion =
       std::make_shared<Completion<T>>(std::move(done), if_cut_short);  // owners: the task's branches
-  if (auto refused = runtime->on_io_thread() && !runtime->is_forked() ? std::nullopt : runtime->begin()) {
+  if (auto refused = begin_async(*runtime)) {
     completion->complete(tl::unexpected(*std::move(refused)));
     return [] {};
   }
@@ -86,6 +93,15 @@ CancelOperation start_call(const std::shared_ptr<Runtime>& runtime,
     return called.exclusiveJoin(kj::mv(cancelled.promise)).attach(kj::mv(cancelled.fulfiller));
   };
   return start_operation<T>(runtime, std::move(start), if_cancelled, std::move(done));
+}
+
+/// One step of a longer operation: runs `start(done)`, and cancels that step when `stop` is requested.
+template <typename T, typename Start>
+void start_step(const std::stop_token& stop, const Start& start, client::CallbackClient::Done<T> done) {
+  // Owners: this call and the step, which may end on another thread before start() returns.
+  const auto on_stop = std::make_shared<std::optional<std::stop_callback<CancelOperation>>>();
+  on_stop->emplace(
+      stop, start([on_stop, done = std::move(done)](client::Result<T> result) { done(std::move(result)); }));
 }
 
 }  // namespace holdfast::sdk

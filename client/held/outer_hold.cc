@@ -102,7 +102,7 @@ kj::Promise<Error> OuterHold::await_expiry() {
 /// Detects a release, an unlock or a downgrade immediately. A user who may not read the lock has only
 /// poll_lease().
 kj::Promise<Error> OuterHold::watch_lock(const std::string& lock, std::uint64_t seen) {
-  return await_locks(engine_, {lock, {.holders_only = true}}, seen, [] { return true; })
+  return await_locks(engine_, {lock, {.holders_only = true}}, seen)
       .then([this, &lock](const Result<client::LockReport>& report) -> kj::Promise<Error> {
         if (!report) {
           return engine_.loop().timer().afterDelay(delay(kAfterRejectedWatch)).then([this, &lock] {
@@ -112,7 +112,7 @@ kj::Promise<Error> OuterHold::watch_lock(const std::string& lock, std::uint64_t 
         const client::LockHolder* const holder = holder_with_token(*report, token_);
         if (holder == nullptr) return outer_hold_ended();
         if (!holder->unlocked_by.empty())
-          return Error{Errc::kLeaseNotFound, "an operator unlocked the enclosing hold", {}};
+          return Error{Errc::kLeaseNotFound, holder->unlocked_by + " unlocked the enclosing hold", {}};
         return watch_lock(lock, report->digest);
       });
 }

@@ -169,6 +169,21 @@ void CallbackClient::mark(Registration& registration, Health health, std::string
                         holdfast::Errc::kUnknown, std::move(done));
 }
 
+CallbackClient::Cancel CallbackClient::update(Registration& registration, Instance instance,
+                                              Done<void> done) {
+  const Registration::Impl& impl = *registration.impl_;
+  auto send = [instance = std::move(instance)](sdk::RegistrationKeeper& keeper) {
+    return keeper.update(instance);
+  };
+  // The keeper must learn the result even if the caller stops waiting for it.
+  auto call = [start = with_keeper(impl.registered().number, std::move(send))](sdk::Engine& engine) {
+    auto updated = start(engine).fork();
+    engine.spawn(updated.addBranch().ignoreResult());
+    return updated.addBranch();
+  };
+  return sdk::start_call<void>(impl.runtime(), std::move(call), holdfast::Errc::kUnknown, std::move(done));
+}
+
 void CallbackClient::deregister(Registration registration, Done<void> done) {
   Registration::Impl& impl = *registration.impl_;
   if (auto prepared = impl.prepare_deregister(); !prepared) return done(std::move(prepared));

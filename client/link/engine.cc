@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text.h"
 #include "client/calls/errors.h"
 #include "client/calls/requests.h"
 #include "client/clock.h"
@@ -17,6 +18,26 @@
 namespace holdfast::sdk {
 
 namespace {
+
+constexpr milliseconds kUnusedLeaseWait{250};
+
+/// When a callback is slow enough to be logged, and what it then puts at risk.
+struct SlowCallback {
+  milliseconds after;
+  const char* effect;
+};
+constexpr SlowCallback kSlowOnIoThread{
+    milliseconds(250),
+    " on the client's I/O thread, which renews no lock meanwhile; return sooner, or set Options.executor"};
+constexpr SlowCallback kSlowOnExecutor{
+    milliseconds(1000),
+    " on Options.executor, which can delay a lock's on_lost; move slow work to another thread"};
+
+std::string as_one_line(std::string message) {
+  std::ranges::replace_if(
+      message, [](unsigned char byte) { return byte < ' '; }, ' ');
+  return message;
+}
 
 /// The same `seed` selects the same first address.
 session::Endpoints initial_endpoints(const client::Options& options, std::uint64_t seed, Random jitter) {
@@ -33,8 +54,8 @@ void print_warning(const std::string& message) {
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
 }
 
-/// Logs an exception of the application's callback. Thread: the executor, which can outlive the engine.
-void run_callback(const std::function<void()>& callback,
+/// Logs an application's callback that throws or is slow. Thread: the executor, which can outlive the engine.
+void run_callback(const std::function<void()>& callback, const std::string& name, SlowCallback slow,
                   const std::function<void(const std::string&)>& on_warning) {
   const auto failure_of = [](const auto& function) -> std::optional<std::string> {
     try {
@@ -46,8 +67,14 @@ void run_callback(const std::function<void()>& callback,
       return "a callback threw an exception";
     }
   };
-  const auto failure = failure_of(callback);
-  if (failure && (!on_warning || failure_of([&] { on_warning(*failure); }))) print_warning(*failure);
+  const auto log = [&](const std::string& message) {
+    if (!on_warning || failure_of([&] { on_warning(message); })) print_warning(message);
+  };
+  const Instant start = now();
+  if (const auto failure = failure_of(callback)) log(*failure);
+  const auto took = std::chrono::floor<milliseconds>(now() - start);
+  if (!name.empty() && took >= slow.after)
+    log(as_one_line(name) + " ran for " + duration_text(took) + slow.effect);
 }
 
 /// Returns: a function that passes false and true to `listener` in turn. The value is chosen when the
@@ -91,7 +118,7 @@ Engine::Engine(net::EventLoop& loop, const client::Options& options, net::Encryp
       keeper_(loop, keepalives_, calls_, login_),
       idle_leases_(loop, keeper_,
                    [this](LeaseId lease) {
-                     remote_release(revoke_lease(caller_, lease, call_deadline()).ignoreResult());
+                     release_unused(revoke_lease(caller_, lease, call_deadline()).ignoreResult());
                    }),
       stamps_(loop, caller_, keeper_, options.session_ttl, options.call_timeout),
       leader_finder_(loop, calls_, keepalives_),
@@ -127,28 +154,34 @@ void Engine::spawn(kj::Promise<void> task) { tasks_.add(kj::mv(task)); }
 
 void Engine::remote_release(kj::Promise<void> task) { remote_releases_.add(kj::mv(task)); }
 
+void Engine::release_unused(kj::Promise<void> task) {
+  auto released = task.fork();
+  spawn(released.addBranch());
+  remote_release(released.addBranch().exclusiveJoin(loop_.timer().afterDelay(delay(kUnusedLeaseWait))));
+}
+
 void Engine::wake(std::shared_ptr<const Waiter> waiter) {
   if (wakeups_.add(std::move(waiter))) {
     loop_.at_end_of_turn([this]() { wakeups_.run(); });
   }
 }
 
-void Engine::notify(std::function<void()> callback) {
+void Engine::notify(std::function<void()> callback, std::string name) {
   // The callback runs in a later event, so that it cannot interrupt its caller.
-  tasks_.add(kj::evalLater([this, callback = std::move(callback)]() mutable {
+  tasks_.add(kj::evalLater([this, callback = std::move(callback), name = std::move(name)]() mutable {
     if (options_.executor) {
-      options_.executor([callback = std::move(callback), on_warning = options_.on_warning] {
-        run_callback(callback, on_warning);
-      });
+      options_.executor(
+          [callback = std::move(callback), name = std::move(name), on_warning = options_.on_warning] {
+            run_callback(callback, name, kSlowOnExecutor, on_warning);
+          });
     } else {
-      run_callback(callback, options_.on_warning);
+      run_callback(callback, name, kSlowOnIoThread, options_.on_warning);
     }
   }));
 }
 
 void Engine::warn(std::string message) {
-  std::ranges::replace_if(
-      message, [](unsigned char byte) { return byte < ' '; }, ' ');
+  message = as_one_line(std::move(message));
   if (options_.on_warning) {
     return notify([on_warning = options_.on_warning, message = std::move(message)] { on_warning(message); });
   }

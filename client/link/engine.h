@@ -75,10 +75,13 @@ class Engine final : private kj::TaskSet::ErrorHandler {
   void spawn(kj::Promise<void> task);
   /// As spawn(), and close() waits for it.
   void remote_release(kj::Promise<void> task);
+  /// As remote_release(), for a lease that holds nothing: close() waits for it only briefly.
+  void release_unused(kj::Promise<void> task);
   /// Wakes a thread that waits, together with others whose answers came in this turn of the loop.
   void wake(std::shared_ptr<const Waiter> waiter);
   /// Runs a callback of the user's where he wants it.
-  void notify(std::function<void()> callback);
+  /// If the callback has a `name` and is slow, a warning names it as soon as it returns.
+  void notify(std::function<void()> callback, std::string name = {});
   /// Passes a message to Options::on_warning, or writes it to standard error.
   void warn(std::string message);
 

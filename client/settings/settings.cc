@@ -9,6 +9,7 @@
 #include "client/client_impl.h"
 #include "client/clock.h"
 #include "client/held/config_watch.h"
+#include "client/held/pending_read.h"
 #include "client/settings/settings_state.h"
 
 namespace holdfast::sdk {
@@ -48,8 +49,12 @@ kj::Promise<Result<HistoryVerdict>> compare_history(Engine& engine, client::Hist
       });
 }
 
+std::string listener_name(const SettingsState& state) {
+  return "the listener or validation function of the settings \"" + abbreviated(state.source().prefix) + "\"";
+}
+
 void notify_settings_changed(Engine& engine, const std::shared_ptr<SettingsState>& state) {
-  if (state->request_callbacks()) engine.notify([state] { state->run_callbacks(); });
+  if (state->request_callbacks()) engine.notify([state] { state->run_callbacks(); }, listener_name(*state));
 }
 
 /// Applies complete revisions to the copy, until the watch fails.
@@ -295,6 +300,33 @@ class SettingsFollower final : public Task {
   kj::Promise<void> following_ = nullptr;
 };
 
+/// The source of a PendingRead that waits for settings other than `seen`.
+class SettingsChange {
+ public:
+  SettingsChange(std::shared_ptr<Runtime> runtime, std::shared_ptr<SettingsState> state, SharedSettings seen)
+      : runtime_(std::move(runtime)), state_(std::move(state)), seen_(std::move(seen)) {}
+
+  const std::shared_ptr<Runtime>& runtime() const { return runtime_; }
+
+  void notify_once(std::function<void()> wake) {
+    wake_ = std::make_shared<std::function<void()>>(std::move(wake));
+    state_->notify_once(wake_);
+  }
+
+  client::Result<std::optional<client::SettingsSnapshot>> next(std::optional<milliseconds> /*limit*/) {
+    if (SharedSettings current = state_->published().data; current != seen_)
+      return client::SettingsSnapshot(std::move(current));
+    if (auto error = state_->error(); error && state_->is_stopped()) return tl::unexpected(*std::move(error));
+    return std::nullopt;
+  }
+
+ private:
+  const std::shared_ptr<Runtime> runtime_;      // owners: the client and its guards
+  const std::shared_ptr<SettingsState> state_;  // owners: see Settings::Impl
+  const SharedSettings seen_;
+  std::shared_ptr<std::function<void()>> wake_;  // owners: this, and the state during a call
+};
+
 }  // namespace
 }  // namespace holdfast::sdk
 
@@ -306,9 +338,12 @@ class Settings::Impl {
        FollowOptions options)
       : state(sdk::make_fork_safe<sdk::SettingsState>(std::move(prefix), std::move(validate),
                                                       std::move(options), runtime->logger())),
-        runtime_(std::move(runtime)) {}
+        runtime_(std::move(runtime)) {
+    state->peek_cache();
+  }
   ~Impl() {
     if (state->is_forked()) return;
+    state->stop({Errc::kCancelled, "the settings were destroyed"});
     state->close();
     runtime_->post([number = number_](sdk::Engine& engine) { engine.discard(number); });
   }
@@ -316,37 +351,77 @@ class Settings::Impl {
   Impl& operator=(const Impl&) = delete;
 
   Result<void> begin() {
-    state->peek_cache();
-    Result<void> first_read;
-    if (state->has_cache_file()) first_read = with_follower(&sdk::SettingsFollower::check_known_outage);
-    // During a known outage, only a start without a usable cache file waits for the cluster.
-    if (first_read || !state->open(first_read)) {
-      first_read = with_follower(&sdk::SettingsFollower::begin);
-      if (auto opened = state->open(first_read); !opened) return opened;
+    while (true) {
+      const auto step = runtime_->run<void>([this](sdk::Engine& engine) { return start_step(engine); });
+      if (auto opened = finish_step(step)) return *std::move(opened);
     }
-    runtime_->post([number = number_, has_copy = first_read.has_value()](sdk::Engine& engine) {
-      engine.find<sdk::SettingsFollower>(number)->follow(has_copy);
-    });
-    return {};
   }
+
+  /// An asynchronous begin(), owned by its current step.
+  struct Opening {
+    Opening(std::unique_ptr<Impl> opened, CallbackClient::Done<Settings> done)
+        : impl(std::move(opened)), completion(std::move(done), holdfast::Errc::kCancelled) {}
+
+    std::unique_ptr<Impl> impl;
+    sdk::Completion<Settings> completion;
+    std::stop_source cancel;
+  };
+
+  static void begin(const std::shared_ptr<Opening>& opening) {
+    Impl& impl = *opening->impl;
+    const auto start = [&impl](auto done) {
+      return sdk::start_call<void>(
+          impl.runtime_, [&impl](sdk::Engine& engine) { return impl.start_step(engine); },
+          holdfast::Errc::kCancelled, std::move(done));
+    };
+    sdk::start_step<void>(opening->cancel.get_token(), start,
+                          [opening, runtime = impl.runtime_](const Result<void>& step) {
+                            runtime->post([opening, step](sdk::Engine& engine) {
+                              engine.notify([opening, step] { resume(opening, step); },
+                                            sdk::listener_name(*opening->impl->state));
+                            });
+                          });
+  }
+
+  const std::shared_ptr<sdk::Runtime>& runtime() const { return runtime_; }
 
   const std::shared_ptr<sdk::SettingsState> state;  // owners: this, its follower, and a waiting on_change
 
  private:
-  /// Calls a method of the follower on the I/O thread, and waits for the result.
-  template <typename Method>
-  Result<void> with_follower(Method method) {
-    return runtime_->run<void>([this, method](sdk::Engine& engine) {
-      if (number_ == 0) {
-        number_ = engine.next_number();
-        engine.make<sdk::SettingsFollower>(number_, state);
-      }
-      return (engine.find<sdk::SettingsFollower>(number_)->*method)();
+  static void resume(const std::shared_ptr<Opening>& opening, const Result<void>& step) {
+    const auto opened = opening->impl->finish_step(step);
+    if (!opened) return begin(opening);
+    opening->completion.complete(opened->map([&] { return Settings(std::move(opening->impl)); }));
+  }
+
+  /// Checks for a known outage, or reads the settings. Thread: the I/O thread.
+  kj::Promise<holdfast::Result<void>> start_step(sdk::Engine& engine) {
+    if (number_ == 0) {
+      number_ = engine.next_number();
+      engine.make<sdk::SettingsFollower>(number_, state);
+    }
+    auto& follower = *engine.find<sdk::SettingsFollower>(number_);
+    if (checks_outage_) return follower.check_known_outage();
+    return follower.begin();
+  }
+
+  /// Returns: the result of follow(), or nullopt if another step is needed.
+  std::optional<Result<void>> finish_step(const Result<void>& step) {
+    if (std::exchange(checks_outage_, false)) {
+      // During a known outage, only a start without a usable cache file waits for the cluster.
+      if (step || !state->open(step)) return std::nullopt;
+    } else if (auto opened = state->open(step); !opened) {
+      return opened;
+    }
+    runtime_->post([number = number_, has_copy = step.has_value()](sdk::Engine& engine) {
+      engine.find<sdk::SettingsFollower>(number)->follow(has_copy);
     });
+    return Result<void>();
   }
 
   const std::shared_ptr<sdk::Runtime> runtime_;  // owners: the client and its guards
   std::uint64_t number_ = 0;
+  bool checks_outage_ = state->has_cache_file();  ///< in the next step
 };
 
 Result<Settings> Client::follow(std::string prefix, FollowOptions options) {
@@ -359,6 +434,30 @@ Result<Settings> Settings::open(Client& client, std::string prefix, detail::Unty
   auto impl = std::make_unique<Impl>(client.impl_->runtime, std::move(prefix), std::move(validate),
                                      std::move(options));
   return impl->begin().map([&impl] { return Settings(std::move(impl)); });
+}
+
+CallbackClient::Cancel CallbackClient::open_settings(std::string prefix, detail::UntypedValidator validate,
+                                                     FollowOptions options, Done<Settings> done) const {
+  if (auto refused = sdk::begin_async(*runtime_)) {
+    done(tl::unexpected(*std::move(refused)));
+    return [] {};
+  }
+  const auto opening = std::make_shared<Settings::Impl::Opening>(
+      std::make_unique<Settings::Impl>(runtime_, std::move(prefix), std::move(validate), std::move(options)),
+      std::move(done));
+  Settings::Impl::begin(opening);
+  return [cancel = opening->cancel]() mutable { cancel.request_stop(); };
+}
+
+CallbackClient::Cancel CallbackClient::wait_for_change(const Settings& settings, SettingsSnapshot seen,
+                                                       Done<SettingsSnapshot> done) {
+  const Settings::Impl& impl = *settings.impl_;
+  // Owner: the callback of the read.
+  const auto change =
+      std::make_shared<sdk::SettingsChange>(impl.runtime(), impl.state, std::move(seen.data_));
+  return sdk::PendingRead<SettingsSnapshot, sdk::SettingsChange>::start(
+      change, &sdk::SettingsChange::next,
+      [change, done = std::move(done)](Result<SettingsSnapshot> current) { done(std::move(current)); });
 }
 
 Result<bool> Settings::is_history_lost(Client& client, HistoryPosition seen) {

@@ -105,6 +105,18 @@ void SettingsState::wait_for_change(const SettingsData* seen, milliseconds limit
   });
 }
 
+void SettingsState::notify_once(std::weak_ptr<std::function<void()>> wake) {
+  const auto guard = lock();
+  std::erase_if(wakes_, [](const auto& earlier) { return earlier.expired(); });
+  wakes_.push_back(std::move(wake));
+}
+
+void SettingsState::wake_async_readers() {
+  for (const auto& weak : std::exchange(wakes_, {})) {
+    if (const auto wake = weak.lock()) (*wake)();
+  }
+}
+
 Result<void> SettingsState::check_size(std::size_t bytes) const {
   if (bytes <= max_bytes_) return {};
   return fail(Errc::kLimitExceeded, "the keys and values exceed " + std::to_string(max_bytes_) +
@@ -166,6 +178,7 @@ void SettingsState::confirm(Instant time) {
 void SettingsState::stop(client::Error why) {
   const auto guard = lock();
   if (!error_) error_ = std::move(why);
+  wake_async_readers();
 }
 
 bool SettingsState::is_stopped() {
@@ -223,6 +236,7 @@ void SettingsState::publish(const ConfirmedSettings& candidate, SharedSettings a
   is_from_cache_ = false;
   rejection_.reset();
   changed_.notify_all();
+  wake_async_readers();
   cache_.data_changed();
 }
 

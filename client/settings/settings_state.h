@@ -7,6 +7,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/cache/cache_writer.h"
 #include "client/owner_process.h"
@@ -40,6 +41,8 @@ class SettingsState {
   std::optional<client::Error> rejection();
   std::optional<client::Error> error();
   void wait_for_change(const SettingsData* seen, milliseconds limit);
+  /// Calls `wake` with the mutex held at the next change or stop, unless it was destroyed before.
+  void notify_once(std::weak_ptr<std::function<void()>> wake);
 
   // For the I/O thread.
   Result<void> check_size(std::size_t bytes) const;
@@ -74,6 +77,7 @@ class SettingsState {
   client::Result<void> open_cache(client::Error cause);
   Result<void> load_cache();
   Result<bool> save_cache(bool is_deleted);
+  void wake_async_readers();
   std::unique_lock<std::mutex> lock();
 
   const std::shared_ptr<SettingsSource> source_ =
@@ -105,6 +109,7 @@ class SettingsState {
   std::optional<client::Error> rejection_;
   std::optional<client::Error> denial_;
   std::optional<client::Error> error_;
+  std::vector<std::weak_ptr<std::function<void()>>> wakes_;
 };
 
 }  // namespace holdfast::sdk

@@ -56,6 +56,7 @@ class LeasesServer final : public net::CancellableServer<schema::Leases> {
       auto ok = c.getResults().initOutcome().initOk();
       ok.setLease(*done);
       ok.setTtlMs(ttl);
+      ok.setFeatureLevel(visit.world().feature_level);
       return kj::READY_NOW;
     });
   }
@@ -64,6 +65,7 @@ class LeasesServer final : public net::CancellableServer<schema::Leases> {
                [visit = visit_](KeepAliveContext& c) -> kj::Promise<void> {
                  auto leases = c.getParams().getLeases();
                  auto ok = c.getResults().initOutcome().initOk();
+                 ok.setFeatureLevel(visit.world().feature_level);
                  auto ttls = ok.initTtlMs(leases.size());
                  auto instances = ok.initInstances(leases.size());
                  for (unsigned i = 0; i < leases.size(); ++i) {
@@ -488,6 +490,7 @@ class ClusterServer final : public net::CancellableServer<schema::Cluster> {
         "cluster.self",
         [this, context]() mutable -> kj::Promise<void> {
           write(visit_.connection->member, context.getResults().initMember());
+          context.getResults().getMember().setMaxFeatureLevel(visit_.world().feature_level);
           return kj::READY_NOW;
         },
         [](Errc) {});

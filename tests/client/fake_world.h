@@ -57,6 +57,7 @@ struct InstanceRow {
 class World {
  public:
   std::uint64_t cluster = 77;
+  std::uint16_t feature_level = 0;  ///< only reported
   std::uint64_t revision = 1;
   std::uint64_t next_index = 100;
   std::uint64_t next_token = 0;

@@ -27,6 +27,12 @@ struct LeaseTime : ManualTime {
 
   Lock hold() { return client.lock("a", {.ttl = ttl, .on_lost = lost}).value(); }
   int renewals() { return service.calls("leases.keepAlive"); }
+  std::size_t leases() {
+    return service.world([](World& world) { return world.leases.size(); });
+  }
+  void set_level(std::uint16_t level) {
+    service.world([level](World& world) { return world.feature_level = level; });
+  }
   /// Checks that the lock stays safe until `end`, and that its loss is reported exactly then.
   void check_lapses_at(const Lock& lock, Duration end) {
     clock.advance_to(end - kTick);
@@ -89,6 +95,70 @@ TEST_CASE_METHOD(LeaseTime, "a lock is lost exactly 90% of its TTL after the las
     for (int i = 0; i < 100; ++i) service.fault("leases.keepAlive", {Kind::kRefuse});
   }
   check_lapses_at(lock, renewed * interval + safe_time);
+}
+
+TEST_CASE_METHOD(LeaseTime,
+                 "a lock is lost exactly at its maximum hold time, and its lease is left to expire") {
+  set_level(13);
+  const milliseconds at_most = ttl * 3 / 2;
+  Lock lock = client.lock("a", {.ttl = ttl, .on_lost = lost, .at_most = at_most}).value();
+  clock.advance_to(at_most - kTick);
+  CHECK(lock.is_safe());
+  clock.advance(ttl);
+  REQUIRE(lost.times() == once_at(at_most));
+  CHECK(lost.take().code == Errc::kLimitExceeded);
+  CHECK(lock.release().error().code == Errc::kNotHolder);
+  clock.advance(ttl);
+  CHECK(renewals() == 4);
+  CHECK(service.world([](World& world) { return world.locks["a"].size(); }) == 1);
+}
+
+TEST_CASE_METHOD(LeaseTime, "a maximum hold time is never sent to a member that would ignore it") {
+  set_level(12);
+  CHECK(client.lock("a", {.queue = GENERATE(false, true), .at_most = ttl}).error().code == Errc::kNotEnabled);
+  CHECK(service.calls("locks.acquire") == 0);
+}
+
+TEST_CASE_METHOD(LeaseTime, "an idle lease stays for one second, and from level 13 for 30 TTLs") {
+  const bool is_spare = GENERATE(false, true);
+  set_level(is_spare ? 13 : 12);
+  REQUIRE(hold().release());
+  clock.advance_to((is_spare ? 30 * ttl : 1s) - kTick);
+  CHECK(leases() == 1);
+  clock.advance(21ms);  // idle leases are reviewed at most every 20 ms
+  CHECK(leases() == 0);
+}
+
+TEST_CASE_METHOD(LeaseTime, "a spare that cannot be renewed logs nothing") {
+  set_level(13);
+  Recorder<std::string> warnings;
+  Options options = options_for(service);
+  options.on_warning = warnings;
+  REQUIRE(connect(options).lock("a", {.ttl = ttl}));
+  clock.advance(ttl);
+  service.freeze_member(0);
+  clock.advance(1min);
+  CHECK(warnings.times().empty());
+}
+
+TEST_CASE_METHOD(ManualTime, "a warning names a settings listener that occupies the executor for a second") {
+  Recorder<std::function<void()>> executor;
+  Recorder<std::string> warnings;
+  Options options = options_for(service);
+  options.executor = executor;
+  options.on_warning = warnings;
+  Client& client = connect(options);
+  const auto listener = [this](const SettingsSnapshot& current) {
+    clock.advance(current.get_duration("app/work", 0ms));
+  };
+  const Settings settings = client.follow("app/", {.on_change = listener}).value();
+  for (const char* work : {"999ms", "1s"}) {
+    REQUIRE(client.put("app/work", work));
+    clock.settle();
+    executor.take()();
+  }
+  REQUIRE(warnings.times().size() == 1);
+  CHECK_THAT(warnings.take(), Catch::Contains("of the settings \"app/\" ran for 1s"));
 }
 
 TEST_CASE_METHOD(LeaseTime, "a lapsed lock is given back when the cluster responds again") {

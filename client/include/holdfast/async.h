@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "holdfast/async_handler.h"
+#include "holdfast/async_work.h"
 #include "holdfast/callback_client.h"
 
 // This header uses the program's asio, 1.19 or later. Define HOLDFAST_BOOST_ASIO for Boost.Asio, 1.77 or
@@ -142,6 +143,70 @@ class AsyncClient {
                           std::move(lock));
   }
 
+  /// Succeeds when the lock is lost.
+  template <typename Token>
+  auto async_wait_lost(const Lock& lock, Token&& token) const {
+    return initiate<void>(std::forward<Token>(token), kCancelsRead, &CallbackClient::wait_lost,
+                          std::cref(lock));
+  }
+
+  template <typename Token>
+  auto async_proclaim(const Leadership& leadership, std::string value, Token&& token) const {
+    return initiate<void>(std::forward<Token>(token), kCancelsWrite, &CallbackClient::proclaim,
+                          std::cref(leadership), std::move(value));
+  }
+
+#ifdef HOLDFAST_HAS_CO_AWAIT
+  /// `work` is a coroutine `awaitable<Result<void>>(Leadership&)`. It runs on a strand of get_executor(), and
+  /// receives a terminal cancellation when it has to stop.
+  template <typename Work, typename Token>
+  auto async_lead(std::string name, std::string value, Work work, LeadOptions options, Token&& token) const {
+    return initiate<void>(std::forward<Token>(token), kCancelsWrite, &CallbackClient::lead, std::move(name),
+                          std::move(value), CoroutineWork<Leadership>::on(executor_, std::move(work)),
+                          std::move(options));
+  }
+
+  /// `job` is a coroutine `awaitable<Result<void>>(Lock&)`, which runs like the work of async_lead().
+  template <typename Job, typename Token>
+  auto async_run_once(std::string name, std::string run, Job job, LockOptions options, Token&& token) const {
+    return initiate<RunOutcome>(std::forward<Token>(token), kCancelsWrite, &CallbackClient::run_once,
+                                std::move(name), std::move(run),
+                                CoroutineWork<Lock>::on(executor_, std::move(job)), std::move(options));
+  }
+#endif
+
+  template <typename Token>
+  auto async_observe(std::string name, Token&& token) const {
+    return initiate<LeaderWatch>(std::forward<Token>(token), kCancelsRead, &CallbackClient::observe,
+                                 std::move(name));
+  }
+
+  template <typename Token>
+  auto async_next(LeaderWatch& watch, Token&& token) const {
+    return initiate<Leader>(std::forward<Token>(token), kCancelsRead, &CallbackClient::next_leader,
+                            std::ref(watch));
+  }
+
+  template <typename Token>
+  auto async_follow(std::string prefix, FollowOptions options, Token&& token) const {
+    const auto start = [calls = calls_](auto... owned) { return calls.follow(std::move(owned)...); };
+    return initiate<Settings>(std::forward<Token>(token), kCancelsRead, start, std::move(prefix),
+                              std::move(options));
+  }
+
+  template <typename Validate, typename Token>
+  auto async_follow(std::string prefix, Validate validate, FollowOptions options, Token&& token) const {
+    return initiate<ValidatedSettings<detail::ValidatedType<Validate>>>(
+        std::forward<Token>(token), kCancelsRead, &CallbackClient::follow<Validate>, std::move(prefix),
+        std::move(validate), std::move(options));
+  }
+
+  template <typename Token>
+  auto async_wait_for_change(const Settings& settings, SettingsSnapshot seen, Token&& token) const {
+    return initiate<SettingsSnapshot>(std::forward<Token>(token), kCancelsRead,
+                                      &CallbackClient::wait_for_change, std::cref(settings), std::move(seen));
+  }
+
   template <typename Token>
   auto async_watch(std::string key, WatchOptions options, Token&& token) const {
     return initiate<Watch>(std::forward<Token>(token), kCancelsRead, &CallbackClient::watch, std::move(key),
@@ -178,6 +243,12 @@ class AsyncClient {
   auto async_mark(Registration& registration, Health health, std::string note, Token&& token) const {
     return initiate<void>(std::forward<Token>(token), CancellationType::none, &CallbackClient::mark,
                           std::ref(registration), health, std::move(note));
+  }
+
+  template <typename Token>
+  auto async_update(Registration& registration, Instance instance, Token&& token) const {
+    return initiate<void>(std::forward<Token>(token), kCancelsWrite, &CallbackClient::update,
+                          std::ref(registration), std::move(instance));
   }
 
   template <typename Token>

@@ -23,8 +23,8 @@ class [[nodiscard]] Leadership : public Lock {
   Result<void> hand_to(std::string successor);
 
  private:
-  friend class CallbackClient;
   friend class Client;
+  friend struct detail::LockAccess;
   explicit Leadership(Lock lock) : Lock(std::move(lock)) {}
 };
 
@@ -45,11 +45,11 @@ class [[nodiscard]] LeaderWatch {
   Result<std::optional<Leader>> next(milliseconds limit);
 
  private:
+  friend class CallbackClient;
   friend class Client;
   explicit LeaderWatch(LockWatch watch) : watch_(std::move(watch)) {}
 
   LockWatch watch_;
-  std::optional<Leader> last_;
 };
 
 }  // namespace holdfast::client

@@ -60,6 +60,7 @@ struct TimelineEvent {
     kCluster,
     kFailed,
     kLostContact,
+    kMaxHoldTime,
   };
 
   Type type = Type::kInstanceRegistered;

@@ -16,6 +16,11 @@
 
 namespace holdfast::client {
 
+class Lock;
+namespace detail {
+struct LockAccess;
+}
+
 struct LockOptions {
   bool queue = true;                      ///< false: try, and be told at once (kLockHeld)
   std::optional<milliseconds> wait = {};  ///< in the queue; none: as long as it takes
@@ -40,7 +45,7 @@ struct LockOptions {
   std::vector<std::string> also = {};
   /// If this thread holds the lock already, through this client, it gets another guard with the same token.
   /// The lock is released with the last one. If only `shared` guards of an exclusive lock remain, the lock is
-  /// downgraded to a shared lock with a new token.
+  /// downgraded to a shared lock with a new token. A coroutine re-enters a lock by passing it as `inside`.
   bool reentrant = false;
   /// If this holder is lost, nobody gets its place for so long. Never after a release.
   milliseconds lock_delay{0};
@@ -52,6 +57,14 @@ struct LockOptions {
   /// How long the cluster remembers the run `once`, from 1 s to 30 days. Zero: 30 days.
   /// Errors: kNotEnabled below feature level 12.
   milliseconds keep{0};
+  /// The maximum hold time: the lock is lost this long after the grant, and is free when its lease has
+  /// expired. Zero: none. Not for campaign(). Errors: kNotEnabled below feature level 13.
+  milliseconds at_most{0};
+  /// Nests the request in this lock of the same client, and in the locks that were its `inside`. A blocking
+  /// request is also nested in its thread's locks. The guard must exist until the request has started.
+  const Lock* inside = nullptr;
+  /// For run_once(): fail with kNotHolder instead of returning kRan if the lock was lost during the job.
+  bool fail_if_lost = false;
 };
 
 /// The leases of the `holdfast lock` commands that this process runs under, the innermost first:
@@ -83,6 +96,8 @@ class [[nodiscard]] Lock {
   milliseconds safe_for() const;
   /// Waits until the lock is lost, or for at most `limit`. Returns: true if it is lost.
   bool wait_lost(milliseconds limit) const;
+  /// The cause of the loss, once wait_lost() is true. The code is kLimitExceeded for the maximum hold time.
+  std::optional<Error> loss() const;
 
   /// As Client::transact(), with the fencing check: the cluster runs the transaction only if this guard's
   /// token still holds the lock. Errors: kNotHolder if the lock is lost or released; then neither branch ran.
@@ -105,6 +120,7 @@ class [[nodiscard]] Lock {
   friend class CallbackClient;
   friend class Client;
   friend class Leadership;
+  friend struct detail::LockAccess;
   class Impl;
   explicit Lock(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;

@@ -71,10 +71,12 @@ class [[nodiscard]] LockWatch {
   Result<std::optional<LockReport>> next(milliseconds limit);
 
  private:
+  friend class CallbackClient;
   friend class Client;
+  friend class LeaderWatch;
   class Impl;
-  explicit LockWatch(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit LockWatch(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;  // owners: this, and briefly an asynchronous read
 };
 
 /// A lock of Consul's API, which is a key that a session holds.

@@ -58,6 +58,7 @@ class SettingsSnapshot {
   }
 
  private:
+  friend class CallbackClient;
   friend class Settings;
   const std::any& untyped_value() const;
 
@@ -140,6 +141,7 @@ class [[nodiscard]] Settings {
                                FollowOptions options);
 
  private:
+  friend class CallbackClient;
   friend class Client;
   class Impl;
   explicit Settings(std::unique_ptr<Impl> impl);
@@ -159,18 +161,23 @@ class [[nodiscard]] ValidatedSettings : public Settings {
   std::shared_ptr<const T> value() const { return snapshot().template value<T>(); }
 
  private:
+  friend class CallbackClient;
   friend class Client;
   explicit ValidatedSettings(Settings settings) : Settings(std::move(settings)) {}
 
+  static detail::UntypedValidator untyped(std::function<Result<T>(const SettingsSnapshot&)> validate) {
+    return [validate = std::move(validate)](const SettingsSnapshot& candidate) {
+      return validate(candidate).map(
+          [](T value) { return detail::UntypedValue{std::make_shared<const T>(std::move(value))}; });
+    };
+  }
+  static Result<ValidatedSettings> typed(Result<Settings> opened) {
+    return std::move(opened).map([](Settings settings) { return ValidatedSettings(std::move(settings)); });
+  }
   static Result<ValidatedSettings> open(Client& client, std::string prefix,
                                         std::function<Result<T>(const SettingsSnapshot&)> validate,
                                         FollowOptions options) {
-    auto untyped = [validate = std::move(validate)](const SettingsSnapshot& candidate) {
-      return validate(candidate).map(
-          [](T typed) { return detail::UntypedValue{std::make_shared<const T>(std::move(typed))}; });
-    };
-    return Settings::open(client, std::move(prefix), std::move(untyped), std::move(options))
-        .map([](Settings settings) { return ValidatedSettings(std::move(settings)); });
+    return typed(Settings::open(client, std::move(prefix), untyped(std::move(validate)), std::move(options)));
   }
 };
 

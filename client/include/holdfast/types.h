@@ -108,6 +108,7 @@ struct LeaseInfo {
   std::string owner = {};    ///< the user who granted the lease, or "(removed users)"; empty: no user did
   bool is_empty = false;     ///< it has no keys, instances or lock claims, and is not a write session
   bool is_unlocked = false;  ///< an operator has stopped its renewals
+  bool is_spare = false;     ///< it is empty, and an SDK keeps it for its next lock
 };
 
 // --- Registry

@@ -121,6 +121,10 @@ LockOptions parse_lock_options(const Json& request) {
   options.once = request.value("once", "");
   options.keep = duration_field(request, "keep_ms");
   options.at_least = duration_field(request, "at_least_ms");
+  options.at_most = duration_field(request, "at_most_ms");
+  options.outlast_outages = request.value("outlast_outages", false);
+  options.reentrant = request.value("reentrant", false);
+  options.fail_if_lost = true;
   return options;
 }
 
@@ -384,7 +388,8 @@ class Adapter {
   void acquire(const Json& request) {
     const int id = request.at("id");
     const auto handle = open(request);
-    const LockOptions options = parse_lock_options(request);
+    LockOptions options = parse_lock_options(request);
+    if (request.contains("inside")) options.inside = &find(request, "inside")->held();
     if (request.at("op") == "lock") {
       handle->cancel = calls_.value().lock(request.at("name"), options, respond_and_keep(id, handle->lock));
     } else {

@@ -8,6 +8,7 @@
 #include <asio/impl/src.hpp>
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
+#include <asio/steady_timer.hpp>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
@@ -64,6 +65,39 @@ struct Member {
     return found && !found->empty() ? found->front().queue.size() : 0;
   }
 
+  std::ptrdiff_t leases_except_spares() {
+    return std::ranges::count(client.list_leases().value(), false, &LeaseInfo::is_spare);
+  }
+
+  void run_until(const std::function<bool()>& condition) {
+    io.restart();
+    while (!condition()) REQUIRE(io.run_one_for(kLimit) == 1);
+  }
+
+  /// Work that ends only when it is cancelled.
+  asio::awaitable<Result<void>> work_forever() {
+    ++started;
+    asio::steady_timer never(io, 1h);
+    co_await never.async_wait(asio::use_awaitable);
+    co_return Result<void>();
+  }
+
+  /// A handler that sets `ended`, for an operation that `interrupt` cancels.
+  auto record_end() {
+    return asio::bind_cancellation_slot(interrupt.slot(),
+                                        [this](const auto& result) { ended = outcome(result); });
+  }
+
+  std::string_view await_end() {
+    run();
+    return std::exchange(ended, "");
+  }
+
+  std::string_view cancel_and_await_end() {
+    interrupt.emit(asio::cancellation_type::terminal);
+    return await_end();
+  }
+
   void run() {
     io.restart();
     io.run_for(kLimit);
@@ -78,6 +112,9 @@ struct Member {
         asio::bind_cancellation_slot(slot, [&result](Result<Lock> lock) { result = std::move(lock); }));
   }
 
+  int started = 0;
+  std::string_view ended;
+  asio::cancellation_signal interrupt;
   testing::Server server = testing::Server::start().value();
   asio::io_context io;
   Client client{server.options()};
@@ -219,7 +256,7 @@ TEST_CASE_METHOD(Member, "a cancellation ends only its own lock request, and lea
   std::optional<Result<Lock>> patient;
   request(async, "deploy", patient);
   REQUIRE(eventually([&] { return waiters("deploy") == 1; }));
-  const std::size_t leases = client.list_leases().value().size();
+  const auto leases = leases_except_spares();
 
   for (int round = 0; round < 60; ++round) {
     asio::cancellation_signal signal;
@@ -230,7 +267,9 @@ TEST_CASE_METHOD(Member, "a cancellation ends only its own lock request, and lea
     while (!cancelled) REQUIRE(io.run_one_for(kLimit) == 1);
     if (round % 2 == 0) CHECK(outcome(*cancelled) == "cancelled");
   }
-  CHECK(eventually([&] { return client.list_leases().value().size() == leases; }));
+  CHECK(eventually([&] {
+    return leases_except_spares() == leases && std::ssize(client.list_leases().value()) <= leases + 1;
+  }));
   CHECK(waiters("deploy") == 1);
   REQUIRE(holder.release());
   run();
@@ -384,6 +423,102 @@ TEST_CASE_METHOD(Member,
   CHECK(terms == 4);
 }
 
+TEST_CASE_METHOD(Member, "a leading coroutine is cancelled for a resignation, and lead campaigns again") {
+  async.async_lead(
+      "shop", "a", [this](Leadership&) { return work_forever(); }, {}, record_end());
+  run_until([&] { return started == 1; });
+  REQUIRE(client.ask_to_resign("shop", 0));
+  run_until([&] { return started == 2; });
+  SECTION("lead is cancelled") { CHECK(cancel_and_await_end() == "cancelled"); }
+  SECTION("the client is destroyed") {
+    client = Client(server.options());
+    CHECK(await_end() == "cancelled");
+  }
+  CHECK_FALSE(client.leader("shop").value());
+}
+
+TEST_CASE_METHOD(Member, "an exception of the work ends lead after the release") {
+  const auto work = [](Leadership&) -> asio::awaitable<Result<void>> { throw std::logic_error("broken"); };
+  async.async_lead("shop", "a", work, {}, record_end());
+  CHECK(await_end() == "internal");
+  CHECK(client.inspect_locks("shop", {.past = true}).value().past.at(0).reason.text == "std::logic_error");
+  CHECK_THROWS_AS(client.lead("shop", "a", [](auto&, const auto&) -> Result<void> { throw 7; }), int);
+  CHECK_FALSE(client.leader("shop").value());
+}
+
+TEST_CASE_METHOD(Member, "the coroutine of run_once ends with its lock or its caller") {
+  const auto job = [this](Lock&) { return work_forever(); };
+  async.async_run_once("report", "monday", job, {}, record_end());
+  run_until([&] { return started == 1; });
+  CHECK(cancel_and_await_end() == "cancelled");
+  async.async_run_once("report", "monday", job, {}, record_end());
+  CHECK(await_end() == "ok");
+  CHECK(started == 1);
+  async.async_run_once("report", "tuesday", job, {.ttl = 10min, .at_most = 1ms}, record_end());
+  CHECK(await_end() == "not_holder");
+  async.async_run_once("report", "wednesday", job, {}, record_end());
+  REQUIRE(eventually([&] { return waiters("report") == 1; }));
+  CHECK(cancel_and_await_end() == "cancelled");
+}
+
+TEST_CASE_METHOD(Member, "run_once fails for a lost lock only on request") {
+  const auto job = [this](Lock&) { return client.unlock("report", {.now = true}); };
+  CHECK(client.run_once("report", "monday", job).value() == RunOutcome::kRan);
+  CHECK(outcome(client.run_once("report", "tuesday", job, {.fail_if_lost = true})) == "not_holder");
+  const auto releases = [](Lock& lock) { return lock.release(); };
+  CHECK(client.run_once("report", "wednesday", releases, {.fail_if_lost = true}));
+}
+
+TEST_CASE_METHOD(Member, "the wait for a loss ends with a cancellation, a release or the loss") {
+  const Lock lock = client.lock("deploy").value();
+  async.async_wait_lost(lock, record_end());
+  CHECK(cancel_and_await_end() == "cancelled");
+  async.async_wait_lost(client.lock("released").value(), record_end());
+  CHECK(await_end() == "cancelled");
+  CHECK_FALSE(lock.loss());
+  async.async_wait_lost(lock, record_end());
+  REQUIRE(testing::lose_lock(client, lock));
+  CHECK(await_end() == "ok");
+  async.async_wait_lost(lock, record_end());
+  CHECK(await_end() == "ok");
+  CHECK(lock.loss());
+}
+
+TEST_CASE_METHOD(Member, "a cancelled wait for a leader or for settings loses no change") {
+  LeaderWatch leaders = client.observe("shop").value();
+  CHECK_FALSE(leaders.next().value());
+  async.async_next(leaders, record_end());
+  CHECK(cancel_and_await_end() == "cancelled");
+  const Leadership leadership = client.campaign("shop", "a").value();
+  CHECK(leaders.next().value().value == "a");
+
+  std::optional<Settings> settings = client.follow("app/").value();
+  const SettingsSnapshot before = settings->snapshot();
+  async.async_wait_for_change(*settings, before, record_end());
+  CHECK(cancel_and_await_end() == "cancelled");
+  const SettingsSnapshot after = put_and_wait(*settings, "app/a", "1");
+  async.async_wait_for_change(*settings, before, record_end());
+  CHECK(await_end() == "ok");
+  async.async_wait_for_change(*settings, after, record_end());
+  REQUIRE(client.get("app/a"));  // the read is waiting after this round trip
+  settings.reset();
+  CHECK(await_end() == "cancelled");
+}
+
+TEST_CASE_METHOD(Member, "follow can be cancelled during an outage") {
+  Client unreachable({.endpoints = {server.endpoint()}, .call_timeout = 10min});
+  server = testing::Server::start().value();
+  AsyncClient(unreachable, io.get_executor()).async_follow("app/", {}, record_end());
+  CHECK(cancel_and_await_end() == "cancelled");
+}
+
+TEST_CASE_METHOD(Member, "a request cannot be inside another client's lock, or shorten a maximum hold time") {
+  const Lock outer = client.lock("deploy", {.at_most = 1h}).value();
+  CHECK(outcome(Client(server.options()).lock("other", {.inside = &outer})) == "invalid_argument");
+  CHECK(outcome(client.lock("deploy", {.reentrant = true, .at_most = 1min})) == "invalid_argument");
+  CHECK(outcome(client.lock("deploy", {.reentrant = true, .at_most = 1h})) == "ok");
+}
+
 TEST_CASE_METHOD(Member, "a validation function can throw, and can return a type that only moves") {
   const auto validate = [](const SettingsSnapshot& candidate) -> Result<std::unique_ptr<std::string>> {
     if (candidate.find("app/x") == "bad") throw std::runtime_error("x is bad");
@@ -439,7 +574,8 @@ TEST_CASE_METHOD(Member, "a released lease serves the next lock, unless other co
   CHECK(eventually([&] { return is_reused_after([] {}); }));
   CHECK(first->lease().value != lease_of("second"));
   CHECK(!is_reused_after([&] { static_cast<void>(first->lease()); }));
-  CHECK(!is_reused_after([&] { REQUIRE(client.lock("nested")); }));
+  CHECK(is_reused_after([&] { REQUIRE(client.lock("nested")); }));
   second.reset();
-  CHECK(eventually([&] { return client.list_leases().value().empty(); }));
+  CHECK(eventually([&] { return client.list_leases().value().size() == 1; }));
+  CHECK(leases_except_spares() == 0);
 }
