@@ -48,7 +48,7 @@ constexpr std::array kEventTypeNames = {
     "rule_changed"};
 constexpr std::array kEventCauseNames = {
     "unknown", "request",  "operator", "lease_expired", "lease_revoked", "session_invalidated",
-    "check",   "deadline", "cluster",  "failed",        "lost_contact"};
+    "check",   "deadline", "cluster",  "failed",        "lost_contact",  "max_hold_time"};
 
 std::string enum_name(const auto& names, auto value) {
   const auto number = static_cast<std::size_t>(value);

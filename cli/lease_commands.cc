@@ -200,6 +200,7 @@ int revoke(Context& context, const LeaseArguments& arguments) {
 std::string format_text(const client::LeaseInfo& lease) {
   std::string text = "lease " + lease_text(lease.lease) + ": " + about(lease.remaining) + " of " +
                      duration_text(lease.ttl) + " left\n";
+  if (lease.is_spare) text += "  (spare: a client keeps this lease for its next lock)\n";
   for (const std::string& name : lease.attached) text += "  " + printable(name) + "\n";
   return text;
 }
@@ -212,6 +213,7 @@ int show(Context& context, const LeaseArguments& arguments) {
                       [&] {
                         Json json = time_left(*lease);
                         json["attached"] = lease->attached;
+                        json["spare"] = lease->is_spare;
                         return json;
                       });
   return kDone;
@@ -220,8 +222,8 @@ int show(Context& context, const LeaseArguments& arguments) {
 std::string format_text(const std::vector<client::LeaseInfo>& leases) {
   Table table({"LEASE", "TTL", "LEFT", "OWNER"});
   for (const client::LeaseInfo& lease : leases) {
-    table.add(
-        {lease_text(lease.lease), duration_text(lease.ttl), about(lease.remaining), or_dash(lease.owner)});
+    table.add({lease_text(lease.lease), duration_text(lease.ttl), about(lease.remaining),
+               or_dash(lease.owner) + (lease.is_spare ? " (spare)" : "")});
   }
   return table.text();
 }
@@ -229,6 +231,7 @@ std::string format_text(const std::vector<client::LeaseInfo>& leases) {
 Json listed_lease_json(const client::LeaseInfo& lease) {
   Json json = time_left(lease);
   json["owner"] = lease.owner;
+  json["spare"] = lease.is_spare;
   return json;
 }
 

@@ -90,9 +90,11 @@ std::vector<std::string> held_around(client::Client& client, const LockArguments
   return held;
 }
 
-/// " (unlocked by user ana: its machine hangs)", if an operator has taken the lock away.
+/// " (unlocked by user ana: its machine hangs)", if an operator or --at-most has taken the lock away.
 std::string describe_unlock(Context context, const client::Lock& lock) {
-  if (!lock.wait_lost(milliseconds(0))) return "";  // no member has answered of late
+  const std::optional<client::Error> loss = lock.loss();
+  if (!loss) return "";  // no member has answered of late
+  if (loss->code == client::Errc::kLimitExceeded) return " (" + loss->message + ")";
   context.options.timeout = milliseconds(300);
   const auto report = context.connect().inspect_locks(lock.name(), {.holders_only = true, .past = true});
   if (!report) return "";
@@ -165,6 +167,7 @@ client::LockOptions lock_options(const Context& context, const LockArguments& ar
   options.once = arguments.once;
   options.keep = arguments.keep;
   options.at_least = arguments.at_least;
+  options.at_most = arguments.at_most;
   options.outlast_outages = !context.options.has_timeout;
   options.on_outage = [name = arguments.name](const std::optional<client::Error>& why) {
     complain((why ? why->message : "lock \"" + name + "\": the cluster is available again") +

@@ -19,6 +19,7 @@ struct LockArguments {
   std::optional<milliseconds> wait;
   milliseconds ttl = std::chrono::seconds(10);
   milliseconds at_least{0};
+  milliseconds at_most{0};
   std::string owner;
   int busy_status = kRefused;
   int lost_status = kRefused;

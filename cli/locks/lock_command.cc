@@ -11,6 +11,8 @@ namespace holdfast::cli {
 namespace {
 
 int run_lock(Context& context, const LockArguments& arguments) {
+  if (arguments.at_most > milliseconds(0) && arguments.at_most < arguments.at_least)
+    return wrong_usage("--at-most cannot be shorter than --at-least");
   if (!context.command.empty()) return take_and_hold(context, arguments);
   if (arguments.at_least > milliseconds(0)) return wrong_usage("--at-least needs a COMMAND after --");
   if (!arguments.has_options &&
@@ -76,6 +78,8 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
   add_duration(
       *command, "--at-least", arguments->at_least, Zero::kRefused,
       "Keep the lock taken for this long after the grant, even if COMMAND exits or is killed earlier");
+  add_duration(*command, "--at-most", arguments->at_most, Zero::kRefused,
+               "Give up the lock this long after the grant, and terminate COMMAND (see --lost-status)");
   add_mode_options(*command, *arguments);
   for (CLI::Option* option : command->get_options([](CLI::Option* one) { return one->nonpositional(); })) {
     option->each([arguments](const std::string&) { arguments->has_options = true; });

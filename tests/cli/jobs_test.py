@@ -1,4 +1,4 @@
-"""Scheduled jobs: --at-least and --once."""
+"""Scheduled jobs: --at-least, --at-most and --once."""
 import signal
 import time
 import unittest
@@ -96,6 +96,38 @@ class MinimumHold(Jobs):
         lock, = self.post("locks/show", lock="http")[1]["locks"]
         self.assertEqual((lock["holders"], lock["atLeastOwner"]), ([], "curl"))
         self.assertAlmostEqual(lock["atLeastMs"], 50_000, delta=10_000)
+
+
+class MaximumHold(Jobs):
+    @in_background
+    def test_a_stuck_command_gets_a_grace_period_and_is_dead_before_the_next_grant(self) -> None:
+        stuck = "trap 'sleep 0.5; echo cleaned up' TERM; echo $$; while :; do sleep 60 & wait; done"
+        job = self.spawn("lock", "stuck", "--at-most", "1s", "--ttl", "4s", "--lost-status", "9", "--", "sh", "-c", stuck)
+        job.json()
+        successor = self.run_cli("lock", "stuck", "--", "test", "!", "-e", f"/proc/{job.line()}")
+        self.assertEqual((successor.status, job.line(), job.end()), (0, "cleaned up", 9))
+        self.assertIn("lock stuck was lost (the maximum hold time of 1s has passed); the command was terminated", job.errors())
+        self.assertIn(b"unlocked by the maximum hold time: 1s", self.run_cli("locks", "stuck", "--past", text=True).out)
+        self.assertIn(b"max_hold_time", self.run_cli("events", text=True).out)
+
+    def test_it_does_not_affect_a_shorter_command(self) -> None:
+        self.assertEqual(self.run_cli("lock", "short", "--at-most", "1h", "--", "sh", "-c", "exit 7").status, 7)
+        self.assertTrue(self.is_free("short"))
+
+    def test_it_cannot_be_shorter_than_the_minimum(self) -> None:
+        self.assert_refused(self.run_cli("lock", "a", "--at-most", "1s", "--at-least", "2s", "--", "true"), 2, "--at-most", "--at-least")
+
+
+class SpareLeases(Jobs):
+    def test_the_lease_of_a_finished_claim_is_marked(self) -> None:
+        lease = self.post("leases/grant", ttlMs=60_000)[1]["lease"]
+        token = self.post("locks/acquire", acquire={"lock": "a", "lease": lease, "attempt": 1, "sequence": 1})[1]["token"]
+        listed, = self.ok("lease", "list")["leases"]
+        self.assertFalse(listed["spare"])
+        self.post("locks/release", lock="a", token=token)
+        self.assertTrue(self.ok("lease", "list")["leases"][0]["spare"] and self.ok("lease", "show", listed["lease"])["spare"])
+        for words in (["list"], ["show", listed["lease"]]):
+            self.assertIn(b"(spare", self.run_cli("lease", *words, text=True).out)
 
 
 class MinimumHoldBelowLevel10(Jobs):

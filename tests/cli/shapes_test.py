@@ -119,7 +119,7 @@ class Leases(SingleNode):
         self.ok("put", "leased", "x", "--lease", lease)
         self.assertEqual(self.ok("get", "leased")["entries"][0]["lease"], lease)
         shown = self.ok("lease", "show", lease)
-        self.assert_keys(shown, "lease", "ttl_ms", "remaining_ms", "attached")
+        self.assert_keys(shown, "lease", "ttl_ms", "remaining_ms", "attached", "spare")
         self.assertEqual((shown["lease"], shown["ttl_ms"]), (lease, 10000))
         self.assertTrue(0 < shown["remaining_ms"] <= 10000, shown)
         self.assertEqual(len(shown["attached"]), 1)
@@ -127,7 +127,7 @@ class Leases(SingleNode):
 
         listed = self.ok("lease", "list")
         self.assert_keys(listed, "leases")
-        self.assert_keys(listed["leases"][0], "lease", "ttl_ms", "remaining_ms", "owner")
+        self.assert_keys(listed["leases"][0], "lease", "ttl_ms", "remaining_ms", "owner", "spare")
         self.assertIn(lease, [one["lease"] for one in listed["leases"]])
 
         self.assertEqual(self.ok("lease", "keep-alive", lease, "--once"), {"lease": lease, "ttl_ms": 10000})
