@@ -2,9 +2,10 @@
 import json
 import os
 import signal
+import socket
 import unittest
 
-from cluster import Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually
 
 
 class LogAgent(unittest.TestCase):
@@ -152,6 +153,30 @@ class Microservice(unittest.TestCase):
             two.send(signal.SIGTERM)
             self.assertEqual(two.end(), 0)
             eventually(lambda: cluster.ok("services") == {"services": []}, "both are gone", limit=60)
+
+
+class CoroutineService(unittest.TestCase):
+    def test_one_copy_migrates_and_the_other_takes_over_the_reports(self) -> None:
+        with Cluster() as cluster:
+            def weights() -> dict[str, int]:
+                return {instance["id"]: instance["weight"] for instance in cluster.ok("resolve", "greeter")["instances"]}
+
+            one = cluster.spawn_program("coroutine_service", "one")
+            self.assertEqual(one.line(), "migrated the data")
+            eventually(lambda: one.line() == "leader: one is reporting", "the first copy leads")
+            two = cluster.spawn_program("coroutine_service", "two")
+            self.assertEqual(two.line(), "leader: one is reporting")
+            eventually(lambda: weights() == {"one": 1, "two": 1}, "both copies register")
+            cluster.ok("put", "greeter/greeting", "ahoy")
+            cluster.ok("put", "greeter/weight", "7")
+            eventually(lambda: weights() == {"one": 7, "two": 7}, "both copies update their weight")
+
+            one.send(signal.SIGTERM)
+            self.assertEqual(one.end(), 0)
+            instance, = cluster.ok("resolve", "greeter")["instances"]
+            with socket.create_connection(("127.0.0.1", instance["port"]), PATIENCE) as peer:
+                self.assertEqual(peer.recv(100), b"ahoy from two\n")
+            eventually(lambda: two.line() == "leader: two is reporting", "the second copy leads")
 
 
 if __name__ == "__main__":

@@ -61,7 +61,7 @@ OWN_MODULE = {
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
     "sqlite3.h": {"storage"},
-    "asio": {"net", "peer", "client", "server", "bench/fleet"},
+    "asio": {"net", "peer", "client", "server", "bench/fleet", "examples/coroutine_service"},
     "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "rpc/consul", "client", "server", "state", "bench"},
     "capnp/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "storage"},
     "argon2.h": {"server"},
