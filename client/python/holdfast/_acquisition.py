@@ -272,8 +272,10 @@ class Acquisition:
 
     def _queued(self, claim: Claim) -> None:
         if self._around and self._progress < _Progress.QUEUED:
-            self._core.runtime.warn(f"a request for the lock {claim.lock!r} waits for its own holder: release the "
-                                    "lock first, or pass reentrant=True in the holder's thread or task")
+            can_reenter = self._terms["mode"] != "candidate" and "once" not in self._terms
+            hint = ", or pass reentrant=True in the holder's thread or task" if can_reenter else ""
+            self._core.runtime.warn(f"a request for the lock {claim.lock!r} waits for its own holder: "
+                                    f"release the lock first{hint}")
         self._advance(_Progress.QUEUED)
         claim.queued()
 

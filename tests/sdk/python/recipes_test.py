@@ -17,7 +17,7 @@ class Recipes(SdkCase):
 
             with holdfast.Client() as client:
                 client.lead(NAME, work, ttl=600, stop=(stop := threading.Event()))
-                with client.campaign(NAME, "other", ttl=600, wait=0):
+                with holdfast.Client() as other, other.campaign(NAME, "other", ttl=600, wait=0):
                     stop.clear()
                     signal.setitimer(signal.ITIMER_REAL, 0.3)
                     print(client.lead(NAME, work, stop=stop))
