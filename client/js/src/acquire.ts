@@ -1,11 +1,14 @@
 // Ref: docs/internals/client-protocol.md, "Acquiring a lock".
 import { hostname } from "node:os";
 
-import type { Claim } from "./claim.js";
 import type { Core } from "./core.js";
 import { hasCode, invalid, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import { Hold } from "./hold.js";
 import type { Lease } from "./lease.js";
-import { LockRequest, type Terms } from "./request.js";
+import { Lock } from "./lock.js";
+import { Nesting } from "./nesting.js";
+import { followOuterHold } from "./outer.js";
+import { LockRequest, locksOf, type Terms } from "./request.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
@@ -27,6 +30,11 @@ export interface CampaignOptions extends CallOptions {
   delayMs?: number | undefined;
   /** A label for people. The default is HOST:PID. */
   owner?: string | undefined;
+  /**
+   * A lock of this client that the caller holds. The request overtakes the waiters that this lock blocks,
+   * which prevents a deadlock. The callbacks of withLock(), lead() and runOnce() do not need the option.
+   */
+  inside?: Lock | undefined;
 }
 
 export interface LockOptions extends CampaignOptions {
@@ -48,7 +56,21 @@ export interface LockOptions extends CampaignOptions {
   keepMs?: number | undefined;
   /** The minimum hold time, counted from the grant. It outlasts the release. */
   atLeastMs?: number | undefined;
+  /**
+   * The maximum hold time, counted from the grant. The lock is then lost, and becomes free when the work has
+   * stopped or the lease has expired. It needs feature level 13.
+   */
+  atMostMs?: number | undefined;
+  /** Makes a request that starts during an outage retry until `waitMs`, instead of until `timeoutMs`. */
+  outlastOutages?: boolean | undefined;
+  /**
+   * Re-enters this held lock without a request. The new handle has the same token, and the last release frees
+   * the lock. A request for more than the hold has fails with `invalid_argument`.
+   */
+  reenter?: Lock | undefined;
 }
+
+const lockHandle = check.expecting("a Lock", (value) => value instanceof Lock);
 
 /** @internal */
 export const campaignChecks = {
@@ -56,6 +78,7 @@ export const campaignChecks = {
   waitMs: check.durationFrom(0),
   delayMs: check.durationFrom(0),
   owner: check.text,
+  inside: lockHandle,
 };
 
 /** @internal */
@@ -67,13 +90,10 @@ export const lockChecks = {
   once: check.nonEmptyText,
   keepMs: check.durationFrom(1000),
   atLeastMs: check.durationFrom(0),
+  atMostMs: check.durationFrom(1),
+  outlastOutages: check.flag,
+  reenter: lockHandle,
 };
-
-/** @internal */
-export interface Grant {
-  readonly claim: Claim;
-  readonly lease: Lease;
-}
 
 /** @internal */
 export interface AcquireOptions extends LockOptions {
@@ -87,31 +107,42 @@ const WAIT_MARGIN_MS = 500;
 
 /** @internal Waits for a lock, or for the leadership if `value` is given. A failure leaves no claim. */
 export async function acquire(core: Core, name: string, options: AcquireOptions, limits: Limits,
-  value?: string): Promise<Grant> {
+  value?: string): Promise<Hold> {
   check.nonEmptyText("the lock name", name);
   const terms = describeTerms(name, options, value);
+  if (options.reenter) {
+    options.reenter.throwUnlessHeld();
+    return options.reenter.holdFor(core).enter(terms);
+  }
+  const outer = options.inside?.holdFor(core);
   const waitUntil = terms.queue ? now() + (options.waitMs ?? Infinity) : Infinity;
   const waits = options.waitMs !== 0;
   const waiting = waits ? { signal: limits.signal, deadline: waitUntil + WAIT_MARGIN_MS } : limits;
   const ttlMs = Math.ceil(options.ttlMs ?? DEFAULT_TTL_MS);
 
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
-  const failsQuickly = value === undefined && limits.deadline < waiting.deadline;
+  const failsQuickly = value === undefined && !options.outlastOutages && limits.deadline < waiting.deadline;
   // Before streams/acquire, only the lease grant fails in an outage.
   let lease = core.claims.usesFallback ? undefined : core.idleLeases.take(ttlMs);
   // An idle lease does not show that the cluster is reachable, so the enqueue gets the grant's deadline.
   let joinBy = failsQuickly && lease ? limits.deadline : Infinity;
   if (failsQuickly) lease ??= await core.leases.grant(ttlMs, { ...limits, queueUntil: waiting.deadline });
+  const nesting = new Nesting(core, terms, outer);
   let mayHaveUsedRun = false;
   try {
     for (;; lease = undefined, joinBy = Infinity) {
       lease ??= await grantLease(core, ttlMs, options.timeoutMs ?? core.config.timeoutMs, waiting);
-      const request = new LockRequest(core, terms, lease, waitUntil, joinBy);
+      const request = new LockRequest(core, terms, nesting, lease, waitUntil, joinBy);
+      const { claim } = request;
       try {
-        if (await request.run(waiting)) return { claim: request.claim, lease };
+        if (await request.run(waiting)) return new Hold(core, terms, claim, lease, nesting.holds);
       } finally {
-        mayHaveUsedRun ||= terms.once !== undefined && request.claim.wasGranted !== "no";
+        mayHaveUsedRun ||= request.mayHaveUsedRun;
       }
+      if (!request.outerGrant) continue;
+      const outerLease = await followOuterHold(core, locksOf(terms), claim, request.outerGrant, waiting);
+      if (outerLease) return new Hold(core, terms, claim, outerLease, nesting.holds);
+      nesting.forget(BigInt(request.outerGrant.outerLease ?? 0));
     }
   } catch (error) {
     if (mayHaveUsedRun) {
@@ -121,6 +152,8 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
     if (!waits || now() < waitUntil || !hasCode(error, "unavailable")) throw error;
     throw new RejectedError("wait_timed_out",
       `lock ${name} was not granted within ${String(options.waitMs)} ms: ${messageOf(error)}`);
+  } finally {
+    nesting.close();
   }
 }
 
@@ -140,6 +173,9 @@ async function grantLease(core: Core, ttlMs: number, timeoutMs: number, { signal
 function describeTerms(lock: string, options: AcquireOptions, value: string | undefined): Terms {
   const { shared, permits, also, once } = options;
   if (shared && permits !== undefined) throw invalid("pass either shared or permits, not both");
+  if ((options.atMostMs ?? Infinity) < (options.atLeastMs ?? 0)) {
+    throw invalid("atMostMs must not be less than atLeastMs");
+  }
   let mode = shared ? "shared" : "exclusive";
   if (permits !== undefined) mode = "permit";
   if (value !== undefined) mode = "candidate";
@@ -151,5 +187,6 @@ function describeTerms(lock: string, options: AcquireOptions, value: string | un
     delayMs: wholeMs(options.delayMs),
     keepMs: wholeMs(options.keepMs),
     atLeastMs: wholeMs(options.atLeastMs),
+    atMostMs: wholeMs(options.atMostMs),
   };
 }

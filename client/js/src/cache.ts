@@ -6,7 +6,7 @@ import type { Core } from "./core.js";
 import { hasCode, messageOf, RejectedError } from "./errors.js";
 import { CREDENTIALS } from "./failure.js";
 import { Instant, now, unixMs } from "./time.js";
-import { pause, Scope, Waiters } from "./waiting.js";
+import { onAbort, pause, Scope, type Signal, Waiters } from "./waiting.js";
 
 const WRITE_INTERVAL_MS = 1000;
 const REFRESH_INTERVAL_MS = 30_000;
@@ -26,12 +26,12 @@ export class Cache<T> {
   #isFailing = false;
 
   /** When the signal aborts, the cache writes its pending changes and stops. */
-  constructor(core: Core, path: string, query: object, signal: AbortSignal) {
+  constructor(core: Core, path: string, query: object, signal: Signal) {
     this.#core = core;
     this.#path = resolve(path);
     this.#query = { language: "typescript", ...query };
     this.#scope = new Scope(signal);
-    this.#scope.signal.addEventListener("abort", () => void this.#write());
+    onAbort(this.#scope.signal, () => void this.#write());
   }
 
   get isDenied(): boolean {

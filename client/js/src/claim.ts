@@ -23,8 +23,10 @@ export class Claim {
   token = 0n;
   /** When the client learned of the current grant. */
   grantedAt = Infinity;
-  /** Whether the cluster has granted the claim at any time. A grant uses up a `once` run. */
+  /** Whether the cluster has granted the claim at any time. */
   wasGranted: "no" | "possibly" | "yes" = "no";
+  /** The token for which the cluster has recorded a deferred run. */
+  runToken: bigint | undefined;
   isDowngraded = false;
   /** The number of downgrades that are in progress or have an unknown outcome. */
   undecidedDowngrades = 0;
@@ -76,6 +78,7 @@ export class Claim {
     } else if (this.state === "granted" || (this.state === "queued" && status === "absent")) {
       // Either the renewal has crossed the request, or a restore has undone it. A repetition shows which.
       this.state = "requesting";
+      this.runToken = undefined;
       this.#interrupt();
     }
   }

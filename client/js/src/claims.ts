@@ -6,7 +6,7 @@ import type { Multiplexer } from "./multiplexer.js";
 import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
 import { Alarm, now } from "./time.js";
-import { type Limits, onAbort, Scope, Waiters } from "./waiting.js";
+import { type Limits, onAbort, Scope, type Signal, Waiters } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 /** How long the watch stays open after its last waiter. */
@@ -29,7 +29,7 @@ export class Waiter {
 /** The client's queued lock requests, whose outcomes arrive through one watch of its claim group. */
 export class Claims {
   readonly #streams: Multiplexer;
-  readonly #closing: AbortSignal;
+  readonly #closing: Signal;
   readonly #group = randomInt(1, 2 ** 31);
   readonly #waiters = new Map<string, Waiter>();
   readonly #linger = new Alarm(() => { this.#watch?.abort(); });
@@ -40,7 +40,7 @@ export class Claims {
   #queued = 0;
   #fallbackUntil = 0;
 
-  constructor(streams: Multiplexer, closing: AbortSignal) {
+  constructor(streams: Multiplexer, closing: Signal) {
     this.#streams = streams;
     this.#closing = closing;
   }
@@ -100,7 +100,7 @@ export class Claims {
   }
 
   /** Returns a signal that aborts when the watch has ended. */
-  #ensureWatch(): AbortSignal {
+  #ensureWatch(): Signal {
     if (this.#watch && !this.#watch.signal.aborted) return this.#watch.signal;
     this.#open(this.#watch = new Scope(this.#closing));
     return this.#watch.signal;

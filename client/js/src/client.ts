@@ -123,10 +123,10 @@ export class Client implements AsyncDisposable {
     });
   }
 
-  /** Waits for a distributed lock, which the caller must release. Locks are not reentrant. */
+  /** Waits for a distributed lock, which the caller must release. See `inside` and `reenter`. */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return this.#core.run(options, lockChecks, async (limits) =>
-      new Lock(this.#core, await acquire(this.#core, name, options, limits), options.signal));
+      new Lock(this.#core, await acquire(this.#core, name, options, limits), options.signal, name));
   }
 
   /** Like lock(), but returns undefined instead of waiting if the lock is busy. */
@@ -153,7 +153,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Runs `job` under the lock `name`, unless any client has already claimed `run`, such as a date.
-   * An error of the job rejects the call, and the run stays claimed.
+   * An error of the job rejects the call, and the run stays claimed. `onLost` reports a lost lock.
    */
   async runOnce(name: string, run: string, job: (lock: Lock) => unknown, options: RunOnceOptions = {}):
       Promise<RunOutcome> {
@@ -181,8 +181,8 @@ export class Client implements AsyncDisposable {
   campaign(name: string, value: string, options: CampaignOptions = {}): Promise<Leadership> {
     return this.#core.run(options, campaignChecks, async (limits) => {
       check.text("the value", value);
-      const grant = await acquire(this.#core, name, options, limits, value);
-      return new Leadership(this.#core, grant, options.signal);
+      const hold = await acquire(this.#core, name, options, limits, value);
+      return new Leadership(this.#core, hold, options.signal);
     });
   }
 

@@ -11,7 +11,7 @@ import { Subscription } from "./subscription.js";
 import { backoffMs, keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { callChecks, type Check, fields } from "./validate.js";
-import { ignore, type Limits, pause, Scope } from "./waiting.js";
+import { ignore, type Limits, pause, Scope, type Signal } from "./waiting.js";
 
 const RESTART_PAUSE_MS = 1000;
 const MAX_RESTART_PAUSE_MS = 5000;
@@ -31,7 +31,7 @@ export class Core {
     this.lifetime = new Lifetime(config.timeoutMs);
     this.rpc = new Rpc(config, this.lifetime);
     this.leases = new Leases(this.rpc, this.lifetime, config.warn);
-    this.idleLeases = new IdleLeases(this.leases, this.lifetime.closing);
+    this.idleLeases = new IdleLeases(this.leases, this.rpc.members, this.lifetime.closing);
     this.writer = new Writer(this.rpc, this.leases, this.lifetime, config.sessionTtlMs);
     this.streams = new Multiplexer(this.rpc);
     this.claims = new Claims(this.streams, this.lifetime.closing);
@@ -51,7 +51,7 @@ export class Core {
     }
   }
 
-  limits(signal: AbortSignal, timeoutMs = this.config.timeoutMs): Limits {
+  limits(signal: Signal, timeoutMs = this.config.timeoutMs): Limits {
     return { signal, deadline: now() + timeoutMs };
   }
 
@@ -66,7 +66,7 @@ export class Core {
   }
 
   /** Restarts a background task after each failure, until the signal aborts. Logs each new problem once. */
-  supervise(description: string, signal: AbortSignal, task: () => Promise<void>): void {
+  supervise(description: string, signal: Signal, task: () => Promise<void>): void {
     let reported = "";
     const report = (error: unknown): void => {
       if (signal.aborted || messageOf(error) === reported) return;

@@ -1,9 +1,9 @@
 // Leader election, which is a lock with a value. Ref: docs/guides/locks.md.
 import { isDeepStrictEqual } from "node:util";
 
-import type { Grant } from "./acquire.js";
 import type { Core } from "./core.js";
 import { hasCode } from "./errors.js";
+import type { Hold } from "./hold.js";
 import { Lock } from "./lock.js";
 import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
@@ -27,8 +27,8 @@ export class Leadership extends Lock {
   readonly askedToResign: AbortSignal = this.#asked.signal;
 
   /** @internal */
-  constructor(core: Core, grant: Grant, signal: AbortSignal | undefined) {
-    super(core, grant, signal);
+  constructor(core: Core, hold: Hold, signal: AbortSignal | undefined) {
+    super(core, hold, signal);
     this.#core = core;
     const subscription = new Subscription(core.streams);
     const source = holdersOf(this.name, (holders) => {

@@ -38,6 +38,9 @@ export function invalid(message: string): RejectedError {
   return new RejectedError("invalid_argument", message);
 }
 
+/** @internal The codes for a token that does not hold its lock. */
+export const NOT_HELD = ["not_holder", "lock_not_found", "lease_not_found"];
+
 const releaseErrors = new WeakSet();
 
 /** @internal The error for the use of a released lock. It is a LockLostError, but not a loss. */

@@ -5,8 +5,8 @@ import { TLSSocket } from "node:tls";
 import type { Member } from "./endpoint.js";
 import { messageOf } from "./errors.js";
 import { Failure } from "./failure.js";
-import { afterInput, now } from "./time.js";
-import { ignore, onAbort } from "./waiting.js";
+import { afterInput, nextTurn, now } from "./time.js";
+import { ignore, onAbort, type Signal } from "./waiting.js";
 
 const TIMED_OUT = "no response in time";
 const MAX_RETRY_AFTER_MS = 60_000;
@@ -16,6 +16,8 @@ const MAX_RETRY_AFTER_MS = 60_000;
  * a failure before that moment is certain to have had no effect. The caller must call close().
  */
 export class Exchange {
+  /** The requests of one turn of the event loop leave together, so that the member commits them together. */
+  joinsBatch = true;
   /** Runs when the request has a connection. */
   onSent = ignore;
   /** Runs when connecting has ended. `isFinished` is false after a timeout or a cancellation. */
@@ -34,7 +36,7 @@ export class Exchange {
   #connectingSince: number | undefined;
   #isSent = false;
 
-  constructor(request: ClientRequest, member: Member, body: string, signal: AbortSignal, connectMs: number) {
+  constructor(request: ClientRequest, member: Member, body: string, signal: Signal, connectMs: number) {
     this.#request = request;
     this.#member = member;
     this.#head = new Promise((resolve, reject) => {
@@ -80,8 +82,12 @@ export class Exchange {
 
   /** Returns the whole body, or undefined if the body is not JSON. */
   async readJson(): Promise<unknown> {
+    const response = await this.#head;
     let text = "";
-    for (let chunk; (chunk = await this.read()) !== undefined;) text += chunk;
+    // Events take less CPU time than the iterator of read().
+    response.on("data", (chunk: string) => { text += chunk; });
+    if (!response.destroyed) await new Promise((resolve) => response.on("close", resolve));
+    if (!response.readableEnded) throw new Error("the response is incomplete");
     try {
       return JSON.parse(text) as unknown;
     } catch {
@@ -127,7 +133,8 @@ export class Exchange {
       this.onSent();
     };
     if (this.#request.reusedSocket) {
-      send();
+      if (this.joinsBatch) void nextTurn().then(send);
+      else send();
       return;
     }
     if (this.#error) return;

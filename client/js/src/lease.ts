@@ -2,14 +2,16 @@
 import type { Claim } from "./claim.js";
 import { hasCode, UnknownOutcomeError } from "./errors.js";
 import type { Reason } from "./reason.js";
-import type { Instant } from "./time.js";
-import { Scope, Waiters } from "./waiting.js";
+import { Instant } from "./time.js";
+import { Scope, type Signal, Waiters } from "./waiting.js";
 import type { Belief, Verdict } from "./wire.js";
 
 /** The rest of the TTL covers the difference between the clock rates of the client and the leader. */
 const SAFE_SHARE = 0.9;
 /** The feature level from which the cluster accepts `sequence`, `claims` and `reason`. */
 const ORDER_LEVEL = 12;
+/** The feature level from which the cluster accepts `finished`, `deferRun` and `atMostMs`. */
+export const SPARE_LEVEL = 13;
 
 /** One lease's part of a renewal and its response. */
 export interface Renewal {
@@ -26,7 +28,7 @@ export interface Renewal {
 export class Lease {
   readonly #ended = new Scope();
   /** Aborts when the lease has ended, or when the client has stopped renewing it. */
-  readonly ended: AbortSignal = this.#ended.signal;
+  readonly ended: Signal = this.#ended.signal;
   /** Woken after each renewal, and when the lease ends. */
   readonly changed = new Waiters();
   /** Set from the first request for a lock until its release starts. */
@@ -37,12 +39,33 @@ export class Lease {
   requests = 0;
   /** The reason to send with the revocation. */
   revocationReason: Reason | undefined;
+  /** The last attempt of an idle lease, if the cluster can check that the attempt's claim stays ended. */
+  finishedAttempt: bigint | undefined;
+  /** The number of pending requests that name this lease in `inside` or `around`. */
+  pins = 0;
 
-  readonly #granted: Instant;
+  #granted: Instant;
+  #level: number;
 
-  /** `level` is the cluster's feature level, as last reported for this lease. */
-  constructor(readonly id: bigint, readonly ttlMs: number, granted: Instant, public level: number) {
+  constructor(readonly id: bigint, readonly ttlMs: number, granted: Instant, level: number) {
     this.#granted = granted;
+    this.#level = level;
+  }
+
+  /** The cluster's feature level, as last reported for this lease. */
+  get level(): number {
+    return this.#level;
+  }
+
+  set level(level: number) {
+    this.#level = level;
+    // A renewal without `finished` could extend a claim that a restore has revived.
+    if (this.isSpare && level < SPARE_LEVEL) this.end();
+  }
+
+  /** True for an idle lease that can be kept as a spare. */
+  get isSpare(): boolean {
+    return this.finishedAttempt !== undefined;
   }
 
   /** The send time of the newest acknowledged grant or renewal. */
@@ -56,6 +79,7 @@ export class Lease {
 
   /** The lease's entry in the `claims` of a renewal. */
   get belief(): Belief {
+    if (this.isSpare) return { attempt: this.finishedAttempt, finished: true };
     return this.claim && this.isOrdered ? this.claim.belief : {};
   }
 
@@ -67,6 +91,7 @@ export class Lease {
       this.revocationReason = { kind: "lostContact" };
       this.end("its lease could not be renewed in time");
     }
+    if (leftMs <= 0 && this.isSpare) this.end();
     return this.ended.aborted ? 0 : Math.max(leftMs, 0);
   }
 
@@ -122,6 +147,12 @@ export class Lease {
     }
   }
 
+  /** Applies the result of leases/show to a lease that another process renews. */
+  observed(sent: Instant, remainingMs: number): void {
+    this.safeMs(); // Ends the lease of a held lock if the response is too late.
+    this.#granted = new Instant(sent.elapsedMs() + SAFE_SHARE * (this.ttlMs - remainingMs));
+  }
+
   end(reason = "its lease has expired or was revoked"): void {
     this.#ended.abort(reason);
     this.changed.wakeAll();
@@ -134,5 +165,6 @@ export function rejectsSequence(error: unknown): boolean {
 }
 
 function isSame(a: Belief, b: Belief): boolean {
-  return a.attempt === b.attempt && a.token === b.token && a.downgrading === b.downgrading;
+  return a.attempt === b.attempt && a.token === b.token && a.downgrading === b.downgrading
+    && a.finished === b.finished;
 }

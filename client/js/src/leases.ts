@@ -4,7 +4,10 @@ import type { Lifetime } from "./lifetime.js";
 import { Renewer } from "./renewer.js";
 import type { Call, Rpc } from "./rpc.js";
 import { Instant, now } from "./time.js";
-import type { Limits } from "./waiting.js";
+import { type Limits, onAbort, settles } from "./waiting.js";
+
+/** How long close() waits for the revocation of a spare. */
+const SPARE_REVOCATION_MS = 250;
 
 /** Grants, renews and revokes the leases of a client. */
 export class Leases {
@@ -49,11 +52,22 @@ export class Leases {
    */
   revoke(lease: Lease, first?: (limits: Limits) => Promise<unknown>): void {
     lease.end();
-    const limits = (): Limits =>
-      ({ signal: this.#lifetime.stopped, deadline: now() + Math.max(lease.ttlMs, 1000) });
+    const limits = (): Limits => this.#cleanupLimits(lease);
     const revoke = (): Promise<object> => lease.sendWithReason(lease.revocationReason,
       (reason) => this.#rpc.call("leases/revoke", { lease: lease.id, reason }, limits()));
     this.#lifetime.cleanUp(first ? first(limits()).then(revoke, revoke) : revoke());
+  }
+
+  /** Like revoke(), but logs nothing and does not keep the process alive. */
+  revokeSpare(lease: Lease): void {
+    lease.end();
+    const call = { ...this.#cleanupLimits(lease), isQuiet: true, mayBorrow: this.#lifetime.heldLocks === 0 };
+    const revoking = this.#rpc.call("leases/revoke", { lease: lease.id }, call);
+    void this.#lifetime.track(settles(revoking, { deadline: now() + SPARE_REVOCATION_MS }));
+  }
+
+  #cleanupLimits({ ttlMs }: Lease): Limits {
+    return { signal: this.#lifetime.stopped, deadline: now() + Math.max(ttlMs, 1000) };
   }
 
   #startRenewing(lease: Lease): void {
@@ -63,7 +77,7 @@ export class Leases {
       ? newest : new Renewer(this.#rpc, ttlMs, this.#lifetime.stopped, this.#warn);
     this.#renewers.set(ttlMs, renewer);
     renewer.add(lease);
-    lease.ended.addEventListener("abort", () => {
+    onAbort(lease.ended, () => {
       renewer.remove(lease);
       if (this.#renewers.get(ttlMs)?.leases.size === 0) this.#renewers.delete(ttlMs);
       // No renewal would correct an outlier.

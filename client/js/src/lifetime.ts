@@ -1,6 +1,6 @@
 import { ClientClosedError } from "./errors.js";
 import { keepAlive, now } from "./time.js";
-import { Scope, settles } from "./waiting.js";
+import { Scope, settles, type Signal } from "./waiting.js";
 
 /** How long a cleanup may delay the exit of a program that does not close its client. */
 const EXIT_DELAY_MS = 1000;
@@ -19,11 +19,15 @@ export class Lifetime {
   readonly #timeoutMs: number;
   #heldLocks = 0;
 
-  readonly closing: AbortSignal = this.#closing.signal;
-  readonly stopped: AbortSignal = this.#stopped.signal;
+  readonly closing: Signal = this.#closing.signal;
+  readonly stopped: Signal = this.#stopped.signal;
 
   constructor(timeoutMs: number) {
     this.#timeoutMs = timeoutMs;
+  }
+
+  get heldLocks(): number {
+    return this.#heldLocks;
   }
 
   /** Makes close() wait for the task. A rejection of the task counts as handled. */

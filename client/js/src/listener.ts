@@ -1,18 +1,20 @@
 // Ref: docs/internals/client-protocol.md, "Listeners".
 import { messageOf } from "./errors.js";
+import { runOutsideHolds } from "./nesting.js";
 import { nextTurn } from "./time.js";
+import type { Signal } from "./waiting.js";
 
 /** Calls a function of the application, one call at a time and never from the reader of a stream. */
 export class Listener<T> {
   readonly #name: string;
   readonly #callback: (value: T) => unknown;
   readonly #warn: (message: string) => void;
-  readonly #signal: AbortSignal;
+  readonly #signal: Signal;
   #pending: T[] = [];
   #isRunning = false;
 
   /** No call starts after the signal has aborted. */
-  constructor(name: string, warn: (message: string) => void, signal: AbortSignal,
+  constructor(name: string, warn: (message: string) => void, signal: Signal,
     callback: (value: T) => unknown) {
     this.#name = name;
     this.#callback = callback;
@@ -23,7 +25,7 @@ export class Listener<T> {
   /** Delivers the value after the pending values. */
   enqueue(value: T): void {
     this.#pending.push(value);
-    if (!this.#isRunning) void this.#run();
+    if (!this.#isRunning) void runOutsideHolds(() => this.#run());
   }
 
   /** Delivers the value instead of the pending values. */

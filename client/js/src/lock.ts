@@ -1,65 +1,45 @@
 // Ref: docs/internals/client-protocol.md, "Holding and releasing a lock".
-import type { Grant } from "./acquire.js";
-import type { Claim } from "./claim.js";
 import type { Core } from "./core.js";
-import {
-  hasCode, isOutage, LockLostError, messageOf, RejectedError, released, UnknownOutcomeError,
-} from "./errors.js";
+import { invalid, LockLostError, messageOf, RejectedError, released } from "./errors.js";
+import type { Hold } from "./hold.js";
 import {
   fencedRequest, type Step, toTransactionResult, type Transaction, type TransactionResult,
 } from "./keys.js";
-import type { Lease } from "./lease.js";
+import { runInside } from "./nesting.js";
 import { failed, type Reason, reasonFor } from "./reason.js";
-import { type Call, idempotent } from "./rpc.js";
-import { after, keepAlive } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { callChecks, fields } from "./validate.js";
-import { ignore, type Limits, onAbort, outcomeOf, Scope, settles } from "./waiting.js";
+import { outcomeOf, Scope, settles, toAbortSignal } from "./waiting.js";
 import { range } from "./wire.js";
-
-/** Timers stop during a suspend, so the lease is checked at least this often. */
-const CHECK_INTERVAL_MS = 1000;
-const NOT_HELD = ["not_holder", "lock_not_found", "lease_not_found"];
 
 /** A held distributed lock. It is renewed until release(), or until it is lost. */
 export class Lock implements AsyncDisposable {
   readonly name: string;
   /** The fencing token. Pass it to the resources that the lock protects. downgrade() replaces it. */
   readonly token: bigint;
+
+  readonly #core: Core;
+  readonly #hold: Hold;
+  readonly #work: Scope;
+  #signal: AbortSignal | undefined;
+  #workFailure: Reason | undefined;
+  #release: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(core: Core, hold: Hold, signal: AbortSignal | undefined, name = hold.terms.lock) {
+    this.name = name;
+    this.token = hold.claim.token;
+    this.#core = core;
+    this.#hold = hold;
+    this.#work = new Scope(signal, core.lifetime.closing, hold.lost);
+  }
+
   /**
    * Aborts when the work must stop: the lock is lost or released, the request's signal has aborted,
    * or the client is closing. After a loss, the reason is a LockLostError.
    */
-  readonly signal: AbortSignal;
-
-  readonly #core: Core;
-  readonly #claim: Claim;
-  readonly #lease: Lease;
-  readonly #work: Scope;
-  readonly #unlinkLease: () => void;
-  #loss: LockLostError | undefined;
-  #reason: Reason | undefined;
-  #release: Promise<void> | undefined;
-  #cancelTimer = ignore;
-  #keepsClientOpen = true;
-
-  /** @internal */
-  constructor(core: Core, { claim, lease }: Grant, signal: AbortSignal | undefined) {
-    this.name = claim.id.lock;
-    this.token = claim.token;
-    this.#core = core;
-    this.#claim = claim;
-    this.#lease = lease;
-    this.#work = new Scope(signal, core.lifetime.closing);
-    this.signal = this.#work.signal;
-    core.lifetime.lockAcquired();
-    this.#unlinkLease = onAbort(lease.ended, () => {
-      this.#cancelTimer();
-      if (this.#release) return;
-      this.lose(String(lease.ended.reason));
-      void this.#letClientStop();
-    });
-    this.#checkLease();
+  get signal(): AbortSignal {
+    return this.#signal ??= toAbortSignal(this.#work.signal, () => released(this.name));
   }
 
   /**
@@ -67,7 +47,7 @@ export class Lock implements AsyncDisposable {
    * after a blocked event loop or a suspend. Once it has returned false, it never returns true.
    */
   isSafe(): boolean {
-    return !this.#release && this.#lease.safeMs() > 0;
+    return !this.#release && this.#hold.isSafe();
   }
 
   /**
@@ -85,7 +65,7 @@ export class Lock implements AsyncDisposable {
         const result = response.steps[0]?.transaction ?? response;
         return toTransactionResult({ ...result, revision: response.revision });
       }
-      if (fence.lockToken !== this.token || this.#claim.isDowngrading) {
+      if (fence.lockToken !== this.#hold.claim.token || this.#hold.claim.isDowngrading) {
         throw new RejectedError("unavailable",
           `the transaction overlapped with a downgrade of lock ${this.name}: complete downgrade() first`);
       }
@@ -100,11 +80,8 @@ export class Lock implements AsyncDisposable {
   downgrade(options: CallOptions = {}): Promise<void> {
     return this.#core.run(options, {}, async (limits) => {
       this.throwUnlessHeld();
-      try {
-        if (!this.#claim.isDowngraded) await this.#sendDowngrade(limits);
-      } catch (error) {
-        throw hasCode(error, ...NOT_HELD) ? this.lose("the cluster has rejected its fencing token") : error;
-      }
+      await this.#hold.downgrade(limits);
+      (this as { token: bigint }).token = this.#hold.claim.token; // Read-only for the application.
     });
   }
 
@@ -113,7 +90,7 @@ export class Lock implements AsyncDisposable {
    * no request and never throws. The last text takes precedence, also over an error of the work.
    */
   markFailed(text: string): void {
-    this.#reason = failed(text);
+    this.#hold.reason = failed(text);
   }
 
   /**
@@ -134,8 +111,8 @@ export class Lock implements AsyncDisposable {
 
   /** @internal Records an error as the reason of the release, unless the work was signalled to stop. */
   async runWork<T>(work: () => T | Promise<T>): Promise<PromiseSettledResult<T>> {
-    const outcome = await outcomeOf(work);
-    if (outcome.status === "rejected" && !this.signal.aborted) this.#reason ??= reasonFor(outcome.reason);
+    const outcome = await runInside(this.#hold, () => outcomeOf(work));
+    if (outcome.status === "rejected" && !this.#work.aborted) this.#workFailure = reasonFor(outcome.reason);
     return outcome;
   }
 
@@ -164,100 +141,41 @@ export class Lock implements AsyncDisposable {
 
   /** @internal Reads the clock like isSafe(), but does not count a release as a loss. */
   isLost(): boolean {
-    return !this.isSafe() && this.#loss !== undefined;
+    return !this.isSafe() && this.#hold.lost.aborted;
   }
 
   /** @internal Ends the lease in the cluster, as an expiry would. */
   revokeLease(options: CallOptions): Promise<void> {
     return this.#core.run(options, {}, async (limits) => {
       // The lease of a released lock may already serve another lock.
-      if (this.#release) return;
-      this.#lease.end();
-      try {
-        await this.#core.rpc.call("leases/revoke", { lease: this.#lease.id }, limits);
-      } catch (error) {
-        if (!hasCode(error, "lease_not_found")) throw error;
-      }
+      if (!this.#release) await this.#hold.revokeLease(limits);
     });
   }
 
   /** @internal */
-  protected throwUnlessHeld(): void {
-    if (!this.isSafe()) throw this.#loss ?? released(this.name);
+  holdFor(core: Core): Hold {
+    if (core === this.#core) return this.#hold;
+    throw invalid(`lock ${this.name} belongs to another client: use the client that has acquired the lock`);
   }
 
-  /** @internal A call that overlaps with release() can fail although the lock was not lost. */
-  protected lose(reason: string, wasHeld = !this.#release): LockLostError {
-    const isNew = !this.#loss;
-    const loss = this.#loss ??= new LockLostError(`lock ${this.name} was lost: ${reason}`);
-    if (!this.#release) this.#lease.end(reason);
-    this.#work.abort(loss);
-    if (isNew && wasHeld) this.#core.config.warn(`lost the lock ${this.name}: ${reason}`);
-    return loss;
+  /** @internal */
+  throwUnlessHeld(): void {
+    if (this.isSafe()) return;
+    this.#hold.lost.throwIfAborted();
+    throw released(this.name);
   }
 
-  /** Every repetition of the request returns the same new token, so calls can overlap. */
-  async #sendDowngrade(limits: Limits): Promise<void> {
-    const claim = this.#claim;
-    const request = { lock: this.name, lease: this.#lease.id, token: this.token };
-    const call = { ...idempotent(limits), isAmbiguous: claim.isDowngrading };
-    claim.undecidedDowngrades++;
-    try {
-      const { token } = await this.#core.rpc.call("locks/downgrade", request, call);
-      (this as { token: bigint }).token = claim.token = BigInt(token); // Read-only for the application.
-      claim.isDowngraded = true;
-    } catch (error) {
-      if (!(error instanceof UnknownOutcomeError)) claim.undecidedDowngrades--;
-      throw error;
-    }
-  }
-
-  async #sendRelease(call: Call): Promise<void> {
-    if (this.#claim.isDowngrading) await this.#sendDowngrade(call);
-    await this.#lease.sendWithReason(this.#reason,
-      (reason) => this.#core.rpc.call("locks/release", { lock: this.name, token: this.token, reason }, call));
-  }
-
-  #checkLease(): void {
-    const safeMs = this.#lease.safeMs();
-    if (safeMs === 0) return;
-    this.#cancelTimer = after(Math.min(safeMs, CHECK_INTERVAL_MS), () => { this.#checkLease(); });
+  /** @internal */
+  protected lose(reason: string): LockLostError {
+    return this.#hold.lose(reason);
   }
 
   async #releaseOnce(timeoutMs: number | undefined): Promise<void> {
-    const { leases, idleLeases, lifetime } = this.#core;
     // The application's abort listeners run below. If one calls release(), this promise must be stored.
     await Promise.resolve();
-    const call = idempotent(this.#core.limits(lifetime.stopped, timeoutMs));
-    const lease = this.#lease;
-    try {
-      if (lease.safeMs() === 0) throw this.lose(String(lease.ended.reason), true);
-      lease.claim = undefined;
-      this.#work.abort(released(this.name));
-      await keepAlive(lifetime.track(this.#sendRelease(call))).catch((error: unknown) => {
-        if (!hasCode(error, ...NOT_HELD)) throw error;
-        // Under a safe lease, an earlier attempt or a proxy's copy explains why the token is missing.
-        const isCopy = call.isAmbiguous === true
-          || (error instanceof RejectedError && error.reason === "already_released");
-        if (!isCopy || lease.safeMs() === 0) throw this.lose("another client has removed it", true);
-      });
-      if (this.#claim.sequence === undefined) leases.revoke(lease);
-      else idleLeases.put(lease);
-    } catch (error) {
-      // A revocation without a release counts as a loss, and would start the lock delay.
-      leases.revoke(lease, isOutage(error) ? (limits) => this.#sendRelease(idempotent(limits)) : undefined);
-      throw error;
-    } finally {
-      this.#unlinkLease();
-      this.#cancelTimer();
-      await this.#letClientStop();
-    }
-  }
-
-  /** A closed client keeps its connections until each of its locks is released or lost. */
-  async #letClientStop(): Promise<void> {
-    if (!this.#keepsClientOpen) return;
-    this.#keepsClientOpen = false;
-    await this.#core.lifetime.lockReleased();
+    // leave() reports a loss before it returns, and sends its request only after the listeners have run.
+    const leaving = this.#hold.leave(timeoutMs, this.#workFailure);
+    this.#work.abort();
+    await leaving;
   }
 }

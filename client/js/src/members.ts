@@ -53,7 +53,20 @@ export class Members {
 
   /** Renewals stay on their route when another request fails to connect. */
   renewalRoute({ member }: Route): Route {
-    return this.#renewing ??= { member, pool: member.pool.splitForRenewals() };
+    return this.#renewing ??= { member, pool: new Pool("renewals").adopt(member.pool) };
+  }
+
+  /** Keeps one connection open for renewals that are `intervalMs` apart, also before the first renewal. */
+  reserveForRenewals(intervalMs: number): void {
+    const current = this.route();
+    const route = current && this.renewalRoute(current);
+    route?.pool.adopt(route.member.pool, intervalMs);
+  }
+
+  /** Returns the pool of the renewals if that saves a call a new connection, or else the route's own pool. */
+  warmPool({ member, pool }: Route): Pool {
+    const renewing = this.#renewing;
+    return renewing?.member === member && !pool.hasIdle && renewing.pool.hasIdle ? renewing.pool : pool;
   }
 
   /** Like route(), but avoids the members that have rejected a stream. */

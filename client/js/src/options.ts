@@ -23,10 +23,14 @@ export interface Config {
   readonly discover: boolean;
   readonly tls: Tls | undefined;
   readonly credentials: Credentials;
+  /** The leases of the `holdfast lock` commands that enclose this process. */
+  readonly outerLeases: readonly bigint[];
   readonly onAvailability: ClientOptions["onAvailability"];
   /** Reports a problem through the logger. Never throws. */
   readonly warn: (message: string) => void;
 }
+
+const MAX_OUTER_LEASES = 16;
 
 const tlsMode = check.oneOf("off", "optional", "required");
 
@@ -70,6 +74,7 @@ export function configure(options: ClientOptions): Config {
     discover: options.discover ?? !parsedVariable("NO_DISCOVERY", BOOLEAN),
     tls: configureTls(options, endpoints.some((endpoint) => /^https:/i.test(endpoint))),
     credentials: configureCredentials(options),
+    outerLeases: outerLeases(),
     onAvailability: options.onAvailability,
     warn(message) {
       try {
@@ -93,6 +98,14 @@ function parsedVariable<T>(name: string, format: Format<T>): T | undefined {
   const value = format.parse(text);
   if (value !== undefined) return value;
   throw invalid(`HOLDFAST_${name}: "${text.slice(0, 60)}" is not ${format.expected}`);
+}
+
+/** Skips malformed entries, as the `holdfast` command does. */
+function outerLeases(): bigint[] {
+  const innermost = variable("LEASE");
+  if (innermost === undefined) return [];
+  return `${innermost},${variable("OUTER_LEASES") ?? ""}`.split(",").map((id) => id.trim())
+    .filter((id) => /^[\da-f]{1,16}$/i.test(id)).slice(0, MAX_OUTER_LEASES).map((id) => BigInt(`0x${id}`));
 }
 
 function splitEndpoints(endpoints: string | readonly string[]): string[] {

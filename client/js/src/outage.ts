@@ -2,6 +2,7 @@
 import { Listener } from "./listener.js";
 import type { Config } from "./options.js";
 import { now } from "./time.js";
+import type { Signal } from "./waiting.js";
 
 /** An election or a move to another member is shorter, and is not logged. */
 const MIN_OUTAGE_MS = 2000;
@@ -16,7 +17,7 @@ export class OutageLog {
   #isLogged = false;
   #silentStreams = 0;
 
-  constructor({ warn, onAvailability }: Config, closing: AbortSignal) {
+  constructor({ warn, onAvailability }: Config, closing: Signal) {
     this.#warn = warn;
     this.#listener = onAvailability && new Listener("onAvailability", warn, closing, onAvailability);
   }

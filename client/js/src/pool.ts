@@ -25,20 +25,33 @@ export class Pool {
     return agent;
   }
 
-  /**
-   * Returns a pool that takes over an idle connection, because a new connection could make a renewal too late
-   * on a slow link. A connection cannot leave its agent, so the whole agent moves.
-   */
-  splitForRenewals(): Pool {
-    const pool = new Pool("renewals");
-    for (const [isSecure, agent] of this.#agents) {
-      if (idleSockets(agent).length === 0) continue;
-      limitIdle(agent, OPTIONS.renewals.maxFreeSockets);
-      (agent as https.Agent).options.timeout = OPTIONS.renewals.timeout;
-      this.#agents.delete(isSecure);
-      pool.#agents.set(isSecure, agent);
+  get hasIdle(): boolean {
+    for (const agent of this.#agents.values()) {
+      if (Object.values(agent.freeSockets).some((sockets) => sockets?.length)) return true;
     }
-    return pool;
+    return false;
+  }
+
+  /**
+   * Takes over an idle connection unless this pool has one, because a new connection could make a renewal too
+   * late on a slow link. A connection cannot leave its agent, so the whole agent moves. The connection then
+   * stays open through pauses of `pauseMs`.
+   */
+  adopt(calls: Pool, pauseMs = 0): this {
+    for (const [isSecure, agent] of calls.#agents) {
+      if (this.hasIdle || idleSockets(agent).length === 0) continue;
+      const replaced = this.#agents.get(isSecure);
+      if (replaced) limitIdle(replaced, 0);
+      limitIdle(agent, OPTIONS.renewals.maxFreeSockets);
+      calls.#agents.delete(isSecure);
+      this.#agents.set(isSecure, agent);
+    }
+    const timeout = pauseMs + OPTIONS.renewals.timeout;
+    for (const agent of this.#agents.values()) {
+      (agent as https.Agent).options.timeout = timeout;
+      for (const socket of idleSockets(agent)) socket.setTimeout(timeout);
+    }
+    return this;
   }
 
   /** Closes the idle connections now, and each other connection when its request has finished. */

@@ -8,7 +8,7 @@ import {
 import { Lock } from "./lock.js";
 import { now } from "./time.js";
 import * as check from "./validate.js";
-import { ignore, type Limits, onAbort, Scope } from "./waiting.js";
+import { ignore, type Limits, onAbort, Scope, toAbortSignal } from "./waiting.js";
 import type { Responses } from "./wire.js";
 
 export interface LeadOptions extends Omit<CampaignOptions, "waitMs"> {
@@ -18,12 +18,18 @@ export interface LeadOptions extends Omit<CampaignOptions, "waitMs"> {
   signal?: AbortSignal | undefined;
 }
 
-export interface RunOnceOptions extends CampaignOptions, Pick<LockOptions, "atLeastMs" | "keepMs"> {
+export interface RunOnceOptions
+  extends CampaignOptions, Pick<LockOptions, "atLeastMs" | "atMostMs" | "keepMs" | "outlastOutages"> {
   /**
    * The longest wait for an earlier run that still holds the lock, after which the call fails with
    * `wait_timed_out`. By default, the wait is unlimited.
    */
   waitMs?: number | undefined;
+  /**
+   * Runs before the call settles if the job has lost its lock, also if only the release reveals the loss.
+   * The outcome is still "ran". To stop the job, use `lock.signal`.
+   */
+  onLost?: ((error: LockLostError) => unknown) | undefined;
 }
 
 /** After "unknown", the job has not run here, and the run may be used up without having run anywhere. */
@@ -31,7 +37,9 @@ export type RunOutcome = "ran" | "claimed_elsewhere" | "unknown";
 
 /** @internal */
 export const leadChecks = { ...check.without(campaignChecks, "waitMs"), value: check.text };
-const runOnceChecks = { ...campaignChecks, atLeastMs: lockChecks.atLeastMs, keepMs: lockChecks.keepMs };
+const { atLeastMs, atMostMs, keepMs, outlastOutages } = lockChecks;
+const runOnceChecks =
+  { ...campaignChecks, atLeastMs, atMostMs, keepMs, outlastOutages, onLost: check.callback };
 
 /** A term that lasts this long resets the pause between campaigns. */
 const STABLE_TERM_MS = 5000;
@@ -48,7 +56,7 @@ export async function lead<T>(core: Core, name: string, signal: AbortSignal | un
       const term = new Scope(scope.signal);
       let electedAt: number | undefined;
       try {
-        const leadership = await campaign(term.signal);
+        const leadership = await campaign(toAbortSignal(term.signal));
         electedAt = now();
         const result = await serveTerm(core, leadership, term, work);
         if (result) return result.value;
@@ -109,8 +117,8 @@ export async function runOnce(core: Core, name: string, run: string, job: (lock:
   try {
     lock = await core.run(options, runOnceChecks, async (limits) => {
       // Without the queue, `lock_held` could also mean that an earlier run still holds the lock.
-      const grant = await acquire(core, name, { ...options, once: run, alwaysQueues: true }, limits);
-      return new Lock(core, grant, options.signal);
+      const hold = await acquire(core, name, { ...options, once: run, alwaysQueues: true }, limits);
+      return new Lock(core, hold, options.signal);
     });
   } catch (error) {
     if (hasCode(error, "lock_held")) return "claimed_elsewhere";
@@ -118,7 +126,9 @@ export async function runOnce(core: Core, name: string, run: string, job: (lock:
     throw error;
   }
   const outcome = await lock.runWork(() => job(lock));
-  await lock.releaseAfterWork().catch(ignore);
+  await lock.releaseAfterWork()
+    .catch((loss: unknown) => options.onLost?.(loss as LockLostError))
+    .catch((error: unknown) => { core.config.warn(`the onLost callback failed: ${messageOf(error)}`); });
   if (outcome.status === "rejected") throw outcome.reason;
   return "ran";
 }

@@ -11,7 +11,7 @@ import { idempotent } from "./rpc.js";
 import { Instant, keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
-import { type Limits, onAbort, pause, Scope, Semaphore } from "./waiting.js";
+import { type Limits, onAbort, pause, Scope, Semaphore, toAbortSignal } from "./waiting.js";
 import type { Responses } from "./wire.js";
 
 export interface HealthOptions extends CallOptions {
@@ -64,7 +64,7 @@ export class Registration implements AsyncDisposable {
   private constructor(core: Core, service: string, options: RegisterOptions) {
     this.#core = core;
     this.#scope = new Scope(core.lifetime.closing);
-    this.signal = this.#scope.signal;
+    this.signal = toAbortSignal(this.#scope.signal);
     this.#name = { service, id: options.id };
     this.#instance = describeInstance(options);
     this.#shared = options.shared ? true : undefined;

@@ -1,9 +1,9 @@
 // Ref: docs/internals/client-protocol.md, "Renewing leases" and "Late renewals".
-import { hasCode, isOutage, RejectedError } from "./errors.js";
-import type { Lease } from "./lease.js";
+import { isOutage, RejectedError } from "./errors.js";
+import { type Lease, rejectsSequence } from "./lease.js";
 import type { Rpc } from "./rpc.js";
 import { afterInput, backoffMs, Instant, now } from "./time.js";
-import { ignore, Scope } from "./waiting.js";
+import { ignore, Scope, type Signal } from "./waiting.js";
 import type { Belief, Responses } from "./wire.js";
 
 const MAX_LEASES = 10_000;
@@ -28,14 +28,14 @@ export class Renewer {
 
   readonly #rpc: Rpc;
   readonly #ttlMs: number;
-  readonly #stopped: AbortSignal;
+  readonly #stopped: Signal;
   readonly #warn: (message: string) => void;
   #round: Round | undefined;
   #nextAt = Infinity;
   #cancelTimer = ignore;
   #loggedProblem: string | undefined;
 
-  constructor(rpc: Rpc, ttlMs: number, stopped: AbortSignal, warn: (message: string) => void) {
+  constructor(rpc: Rpc, ttlMs: number, stopped: Signal, warn: (message: string) => void) {
     this.#rpc = rpc;
     this.#ttlMs = ttlMs;
     this.#stopped = stopped;
@@ -64,7 +64,8 @@ export class Renewer {
   }
 
   async #attempt(): Promise<void> {
-    if (this.#stopped.aborted) return;
+    for (const lease of this.leases) if (lease.isSpare) lease.safeMs(); // Ends a spare that is not safe.
+    if (this.#stopped.aborted || this.leases.size === 0) return;
     const scope = new Scope();
     this.#round?.latest.abort();
     const round = this.#round ??= { attempts: 0, latest: scope };
@@ -74,6 +75,7 @@ export class Renewer {
     this.#schedule(now() + lateMs + pauseMs);
 
     const leases = [...this.leases];
+    const isQuiet = leases.every(({ isSpare }) => isSpare);
     let sent = new Instant();
     let beliefs: Belief[] = [];
     const hasClaims = (): boolean => beliefs.some(({ attempt }) => attempt !== undefined);
@@ -83,13 +85,14 @@ export class Renewer {
       return { leases: leases.map(({ id }) => id), claims: hasClaims() ? beliefs : undefined };
     };
     const limitMs = Math.max(Math.min(this.#ttlMs * 2 / 3, MAX_ATTEMPT_MS), MIN_ATTEMPT_MS);
+    const timeoutMs = Math.max(lateMs, MIN_ATTEMPT_MS);
     let response;
     try {
-      response = await this.#rpc.renew(request, Math.max(lateMs, MIN_ATTEMPT_MS), limitMs, scope.signal);
+      response = await this.#rpc.renew(request, timeoutMs, limitMs, scope.signal, isQuiet);
     } catch (error) {
-      const rejectsClaims = hasClaims() && hasCode(error, "invalid_argument");
+      const rejectsClaims = hasClaims() && rejectsSequence(error);
       if (rejectsClaims) for (const lease of leases) lease.level = 0;
-      else if (error instanceof RejectedError && !isOutage(error)) this.#log(error.message);
+      else if (!isQuiet && error instanceof RejectedError && !isOutage(error)) this.#log(error.message);
       const isLatest = round === this.#round && scope === round.latest;
       if (isLatest) this.#schedule(now() + (rejectsClaims ? 0 : pauseMs));
       return;

@@ -1,15 +1,30 @@
 // Ref: docs/internals/client-protocol.md, "Acquiring a lock".
 import { Claim } from "./claim.js";
 import type { Core } from "./core.js";
-import { hasCode, RejectedError } from "./errors.js";
+import { hasCode, isOutage, NOT_HELD, RejectedError } from "./errors.js";
 import { Failure, UNKNOWN_METHOD } from "./failure.js";
-import { type Lease, rejectsSequence } from "./lease.js";
+import { type Lease, rejectsSequence, SPARE_LEVEL } from "./lease.js";
+import type { Nesting } from "./nesting.js";
 import type { Call } from "./rpc.js";
 import { now } from "./time.js";
 import { type Limits, Scope } from "./waiting.js";
-import { wholeMs } from "./wire.js";
+import { type Grant, wholeMs } from "./wire.js";
 
-export type Terms = { lock: string; queue: boolean; once: string | undefined } & Record<string, unknown>;
+/** The fields of a lock request that do not depend on its lease. */
+export interface Terms extends Record<string, unknown> {
+  lock: string;
+  also: string[] | undefined;
+  mode: string;
+  permits: number | undefined;
+  queue: boolean;
+  once: string | undefined;
+  atLeastMs: number | undefined;
+  atMostMs: number | undefined;
+}
+
+export function locksOf({ lock, also = [] }: Terms): string[] {
+  return [lock, ...also];
+}
 
 const HEARTBEAT_MS = 1000;
 /** A wait can be unlimited, so each attempt needs a limit of its own in case the member hangs. */
@@ -18,9 +33,12 @@ const ATTEMPT_MS = 5000;
 /** Sends the requests of one claim under one lease, until the claim is held or lost. */
 export class LockRequest {
   readonly claim: Claim;
+  /** Set if the request is a nested reader, which has no claim of its own. */
+  outerGrant: Grant | undefined;
 
   readonly #core: Core;
   readonly #terms: Terms;
+  readonly #nesting: Nesting;
   readonly #lease: Lease;
   readonly #isLeaseReused: boolean;
   readonly #waitUntil: number;
@@ -28,55 +46,90 @@ export class LockRequest {
   #joinBy: number;
   /** The request or wait that is in progress. */
   #step: Scope | undefined;
+  #defersRun: boolean;
+  /** A deferred run starts only with an immediate grant, or with locks/startRun. */
+  #mayHaveStartedRun = false;
 
-  constructor(core: Core, terms: Terms, lease: Lease, waitUntil: number, joinBy: number) {
+  constructor(core: Core, terms: Terms, nesting: Nesting, lease: Lease, waitUntil: number, joinBy: number) {
     this.#core = core;
     this.#terms = terms;
+    this.#nesting = nesting;
     this.#lease = lease;
     this.#isLeaseReused = lease.requests > 0;
     this.#waitUntil = waitUntil;
     this.#joinBy = joinBy;
+    this.#defersRun = terms.once !== undefined && terms.queue && lease.level >= SPARE_LEVEL;
     const sequence = lease.nextSequence();
     const id = { lock: terms.lock, lease: lease.id, attempt: core.claims.attempt(lease.requests) };
     this.claim = lease.claim = new Claim(id, sequence, () => { this.#step?.abort(); });
   }
 
-  /** Returns false if the caller needs a new lease. Only a success leaves a claim. */
+  get mayHaveUsedRun(): boolean {
+    return this.#terms.once !== undefined && this.claim.wasGranted !== "no"
+      && (!this.#defersRun || this.#mayHaveStartedRun);
+  }
+
+  /** Returns true if the claim holds its lock. Otherwise the request gives up its claim and its lease. */
   async run(limits: Limits): Promise<boolean> {
     const { claim } = this;
+    let isRejected = false;
     try {
       return await this.#obtain(limits);
     } catch (error) {
+      isRejected = hasCode(error, "lock_held") && claim.wasGranted === "no";
       // A retry would have returned a grant under this lease, unless an operator has unlocked that grant.
-      if (this.#terms.once !== undefined && claim.wasGranted === "possibly"
+      if (this.mayHaveUsedRun && claim.wasGranted === "possibly"
         && hasCode(error, "lock_held", "wait_timed_out") && await this.#isRenewable(limits)) {
         claim.wasGranted = "no";
       }
       throw error;
     } finally {
-      if (claim.state !== "held") this.#cleanUp();
+      if (isRejected && claim.sequence !== undefined) this.#core.idleLeases.put(this.#lease, claim);
+      else if (this.outerGrant) this.#core.leases.revoke(this.#lease);
+      else if (claim.state !== "held") this.#cleanUp();
     }
   }
 
   async #obtain(limits: Limits): Promise<boolean> {
     const { claim } = this;
     const lease = this.#lease;
+    if (this.#terms.atMostMs !== undefined && lease.level < SPARE_LEVEL) {
+      throw new RejectedError("not_enabled",
+        `a maximum hold time (atMostMs) needs feature level ${SPARE_LEVEL}: upgrade all members`);
+    }
     for (;;) {
       limits.signal.throwIfAborted();
-      if (lease.ended.aborted || claim.state === "lost") return false;
+      if (lease.ended.aborted || claim.state === "lost" || this.outerGrant) return false;
       if (claim.state !== "granted") {
         await this.#send(limits);
         continue;
       }
       // A grant can arrive long after it was made, and the work needs time for a renewal.
-      if (lease.safeMs() > lease.ttlMs / 3) break;
+      const isAcceptable = lease.safeMs() > lease.ttlMs / 3;
+      if (isAcceptable && (!this.#defersRun || claim.runToken === claim.token)) break;
       const giveBackAt = claim.grantedAt + lease.ttlMs;
       if (now() >= giveBackAt) return false;
       if (now() >= limits.deadline) throw this.#core.rpc.timedOut();
-      await lease.changed.wait({ signal: limits.signal, deadline: Math.min(limits.deadline, giveBackAt) });
+      const accepting = { signal: limits.signal, deadline: Math.min(limits.deadline, giveBackAt) };
+      await (isAcceptable ? this.#startRun(accepting) : lease.changed.wait(accepting));
     }
     claim.state = "held";
     return true;
+  }
+
+  async #startRun(limits: Limits): Promise<void> {
+    const { claim } = this;
+    const { token } = claim;
+    const call = { ...limits, maxAttemptMs: ATTEMPT_MS };
+    this.#mayHaveStartedRun = true;
+    try {
+      await this.#core.rpc.call("locks/startRun", { lock: claim.id.lock, token }, call);
+      if (claim.state === "granted") claim.runToken = token;
+    } catch (error) {
+      if (hasCode(error, "lock_held")) this.#mayHaveStartedRun = false;
+      if (!isOutage(error) && !hasCode(error, ...NOT_HELD)) throw error;
+      claim.lost();
+    }
   }
 
   /** True if the cluster confirms that the lease has neither expired nor been unlocked. */
@@ -101,10 +154,14 @@ export class LockRequest {
   async #send({ signal, deadline }: Limits): Promise<void> {
     const { claim } = this;
     const step = this.#step = new Scope(signal, this.#lease.ended);
-    const onAmbiguous = (): void => { claim.doubt(); };
+    const onAmbiguous = (): void => {
+      claim.doubt();
+      this.#mayHaveStartedRun = true;
+    };
+    const mayBorrow = this.#core.lifetime.heldLocks === 0;
     claim.state = "requesting";
     try {
-      await this.#transmit({ signal: step.signal, deadline, maxAttemptMs: ATTEMPT_MS, onAmbiguous });
+      await this.#transmit({ signal: step, deadline, maxAttemptMs: ATTEMPT_MS, onAmbiguous, mayBorrow });
     } catch (error) {
       if (!step.signal.aborted && !this.#recover(error)) throw error;
     } finally {
@@ -118,6 +175,7 @@ export class LockRequest {
     if (this.claim.sequence !== undefined && rejectsSequence(error)) {
       this.#lease.level = 0;
       this.claim.sequence = undefined;
+      this.#defersRun = false;
       // An unordered request could inherit an older claim of the lease.
       if (this.#isLeaseReused) this.claim.state = "lost";
     } else if (hasCode(error, "lease_not_found")
@@ -133,7 +191,7 @@ export class LockRequest {
   async #transmit(call: Call): Promise<void> {
     const { rpc, claims } = this.#core;
     if (!this.#terms.queue) {
-      this.claim.granted(BigInt((await rpc.call("locks/acquire", this.#body, call)).token));
+      this.#granted(await rpc.call("locks/acquire", this.#body, call));
     } else if (claims.usesFallback) {
       await rpc.retry(call, () => this.#stream(call));
     } else {
@@ -143,8 +201,18 @@ export class LockRequest {
 
   readonly #body = (): object => {
     const waitMs = this.#waitUntil === Infinity ? undefined : wholeMs(Math.max(this.#waitUntil - now(), 1));
-    return { acquire: { ...this.#terms, ...this.claim.id, sequence: this.claim.sequence, waitMs } };
+    const { id, sequence } = this.claim;
+    const ordered = sequence && { sequence, deferRun: this.#defersRun || undefined, ...this.#nesting.fields };
+    return { acquire: Object.assign({ waitMs }, this.#terms, id, ordered) };
   };
+
+  #granted(grant: Grant): void {
+    if (BigInt(grant.outerLease ?? 0) !== 0n) this.outerGrant = grant;
+    this.claim.granted(BigInt(grant.token));
+    if (!grant.runStarted) return;
+    this.claim.runToken = BigInt(grant.token);
+    this.#mayHaveStartedRun = true;
+  }
 
   async #enqueue(call: Call): Promise<void> {
     const { rpc, claims } = this.#core;
@@ -153,14 +221,15 @@ export class LockRequest {
     this.#joinBy = Infinity;
     const waiter = claims.add(claim.id);
     try {
-      const { token, revision } = await rpc.call("locks/enqueue", this.#body, joining);
-      if (BigInt(token) !== 0n) {
-        claim.granted(BigInt(token));
+      const grant = await rpc.call("locks/enqueue", this.#body, joining);
+      if (BigInt(grant.token) !== 0n) {
+        this.#granted(grant);
         return;
       }
       if (claim.state === "requesting") claim.state = "queued";
+      this.#nesting.queued();
       claims.watchAs(rpc.accessToken);
-      const outcome = await claims.outcome(waiter, BigInt(revision), call);
+      const outcome = await claims.outcome(waiter, BigInt(grant.revision), call);
       const failure = outcome?.error && Failure.fromError(outcome.error);
       if (outcome && BigInt(outcome.token) !== 0n) claim.granted(BigInt(outcome.token));
       else if (failure?.kind === "rejected") throw failure.toRejection();
@@ -176,7 +245,8 @@ export class LockRequest {
   /** Waits on a connection of its own. The stream is read to its end, so that the connection is reused. */
   async #stream(call: Call): Promise<void> {
     for await (const event of this.#core.rpc.stream("streams/acquire", this.#body(), HEARTBEAT_MS, call)) {
-      if (event.name === "granted") this.claim.granted(BigInt(event.data.token));
+      if (event.name === "granted") this.#granted(event.data);
+      else if (event.name === "heartbeat") this.#nesting.queued();
     }
   }
 }

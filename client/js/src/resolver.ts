@@ -12,7 +12,7 @@ import { Subscription } from "./subscription.js";
 import { now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
-import { ignore, type Limits, pause, Scope, succeeds } from "./waiting.js";
+import { ignore, type Limits, pause, Scope, type Signal, succeeds } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 /** An instance of a service. */
@@ -242,7 +242,7 @@ export class Resolver implements Disposable {
   }
 
   /** Reads the list of any member, and returns it no earlier than the time `useAt`. */
-  async #readStaleList({ streams }: Core, signal: AbortSignal, useAt: number):
+  async #readStaleList({ streams }: Core, signal: Signal, useAt: number):
       Promise<wire.InstanceChange[]> {
     await pause(Math.min(STALE_READ_DELAY_MS, useAt - now()), signal);
     const reading = new Scope(signal);

@@ -8,7 +8,7 @@ import type { Config } from "./options.js";
 import { OutageLog } from "./outage.js";
 import { backgroundPauseMs, backoffMs, jitter, now, recoveryPauseMs } from "./time.js";
 import { type Attempt, Transport } from "./transport.js";
-import { ignore, type Limits, onAbort, pause, Semaphore, settles, Waiters } from "./waiting.js";
+import { ignore, type Limits, onAbort, pause, Semaphore, settles, type Signal, Waiters } from "./waiting.js";
 import type { Method, Responses, StreamEvent } from "./wire.js";
 
 /** Further calls wait for a connection, so that a burst does not exhaust the descriptors. */
@@ -42,6 +42,10 @@ export interface Call extends Limits {
    */
   readonly queueUntil?: number;
   readonly maxAttemptMs?: number;
+  /** Lets the call use the idle connection for renewals. No held lock may depend on that connection. */
+  readonly mayBorrow?: boolean;
+  /** If true, a failure starts neither an outage nor a login, which the application could notice. */
+  readonly isQuiet?: boolean;
   /** Runs after each attempt that may have taken effect. */
   readonly onAmbiguous?: () => void;
   /** The retry loop sets this field once an attempt of a write may have taken effect. */
@@ -66,7 +70,7 @@ export class Rpc {
   /** True from the time a start has given up waiting for the cluster until the outage ends. */
   hasAwaitedOutage = false;
 
-  readonly #stopped: AbortSignal;
+  readonly #stopped: Signal;
   readonly #auth: Auth;
   readonly #outage: OutageLog;
   readonly #slots = new Semaphore(MAX_CONCURRENT_CALLS, RESERVED_CALLS);
@@ -112,7 +116,7 @@ export class Rpc {
    * member's work, and `limitMs` applies once to connecting and once to the response. The signal marks the
    * attempt as late: the client leaves the member, but keeps the connection if the attempt succeeds first.
    */
-  renew(request: () => object, timeoutMs: number, limitMs: number, signal: AbortSignal):
+  renew(request: () => object, timeoutMs: number, limitMs: number, signal: Signal, isQuiet: boolean):
       Promise<Responses["leases/keepAlive"]> {
     const method = "leases/keepAlive";
     const limits = { signal, deadline: now() + limitMs };
@@ -125,7 +129,7 @@ export class Rpc {
       const attempt = { ...route, ...limits, method, body, token, responseMs: limitMs };
       const unlink = onAbort(signal, () => {
         this.members.leave(route, "late");
-        this.#outage.failed(this.#lastProblem = `${route.member.name}: no response in time`);
+        if (!isQuiet) this.#outage.failed(this.#lastProblem = `${route.member.name}: no response in time`);
       });
       try {
         return await this.#send({ ...attempt, signal: this.#stopped }, route);
@@ -133,7 +137,7 @@ export class Rpc {
         // A late attempt has already been counted as a failure, but a rejection can still require a login.
         if (signal.aborted) this.members.leave(route, "other");
         const isNews = !signal.aborted || (error instanceof Failure && error.kind === "rejected");
-        if (isNews && !this.#stopped.aborted) this.#failed(route, token, error);
+        if (isNews && !this.#stopped.aborted) this.#failed(route, token, error, isQuiet);
         throw error;
       } finally {
         unlink();
@@ -142,7 +146,7 @@ export class Rpc {
   }
 
   /** Pauses background work after consecutive failures. The end of an outage shortens the pause. */
-  async backOff(failures: number, signal: AbortSignal): Promise<void> {
+  async backOff(failures: number, signal: Signal): Promise<void> {
     const deadline = now() + backgroundPauseMs(failures);
     if (await this.#recovered.wait({ signal, deadline })) {
       await pause(Math.min(recoveryPauseMs(), deadline - now()), signal);
@@ -253,10 +257,12 @@ export class Rpc {
     const fields = typeof request === "function" ? (request as () => object)() : request;
     const body = { ...fields, call: { timeoutMs: memberTimeoutMs(limitMs), ...call.session?.() } };
     const signal = call.finishesAttempt ? this.#stopped : call.signal;
+    const pool = call.mayBorrow ? this.members.warmPool(route) : route.pool;
+    const attempt = { member: route.member, pool, method, body, token, signal, deadline: now() + limitMs };
     try {
-      return await this.#send({ ...route, method, body, token, signal, deadline: now() + limitMs }, route);
+      return await this.#send(attempt, route);
     } catch (error) {
-      if (!signal.aborted) this.#failed(route, token, error);
+      if (!signal.aborted) this.#failed(route, token, error, call.isQuiet);
       throw error;
     }
   }
@@ -315,19 +321,19 @@ export class Rpc {
     this.onContact();
   }
 
-  #failed(route: Route, token: string | undefined, error: unknown): void {
+  #failed(route: Route, token: string | undefined, error: unknown, isQuiet = false): void {
     if (!(error instanceof Failure)) return;
     if (error.shedsConnection) this.members.avoid(route);
     if (error.kind !== "rejected") this.#lastProblem = error.message;
     if (error.suggestsAnotherMember) {
       this.members.leave(route, error.symptom);
       error.skipsPause = error.symptom === "unsent" && this.members.hasUntried;
-      this.#outage.failed(error.message);
+      if (!isQuiet) this.#outage.failed(error.message);
     } else if (error.isFromStateMachine && error.code !== "compacted") {
       // A member can end a watch with `compacted` without a leader.
       this.#succeeded(route);
     }
-    error.hasNewCredentials = this.#auth.recover(error, token);
+    error.hasNewCredentials = !isQuiet && this.#auth.recover(error, token);
   }
 }
 

@@ -5,7 +5,7 @@ import type { Leases } from "./leases.js";
 import type { Lifetime } from "./lifetime.js";
 import type { Rpc } from "./rpc.js";
 import { now } from "./time.js";
-import { type Limits, onAbort, Waiters } from "./waiting.js";
+import { type Limits, onAbort, type Signal, Waiters } from "./waiting.js";
 import type { Method, Responses } from "./wire.js";
 
 /** The cluster stores this many outcomes per session. */
@@ -45,7 +45,7 @@ class Session {
 export class Writer {
   readonly #rpc: Rpc;
   readonly #leases: Leases;
-  readonly #closing: AbortSignal;
+  readonly #closing: Signal;
   readonly #ttlMs: number;
   #session: Session | undefined;
   #opening: Promise<void> | undefined;

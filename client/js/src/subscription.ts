@@ -4,7 +4,7 @@ import { Failure } from "./failure.js";
 import type { Multiplexer } from "./multiplexer.js";
 import { type Source, Watcher } from "./stream.js";
 import { Instant, now } from "./time.js";
-import { onAbort, Scope } from "./waiting.js";
+import { onAbort, Scope, type Signal } from "./waiting.js";
 import type { StreamEvent } from "./wire.js";
 
 const MAX_LOGINS = 2;
@@ -40,7 +40,7 @@ export class Subscription {
   }
 
   /** Feeds the source until the signal aborts. Rejects with RejectedError if the watch cannot continue. */
-  async run(source: Source, signal: AbortSignal): Promise<void> {
+  async run(source: Source, signal: Signal): Promise<void> {
     const scope = new Scope(signal);
     const receive = (event: StreamEvent): void => {
       if (event.name === "watching") this.#established();

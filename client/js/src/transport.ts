@@ -126,6 +126,8 @@ export class Transport {
     };
     const connectMs = CONNECT_TIMEOUT_MS[pool.purpose] + this.linkDelayMs;
     const exchange = new Exchange(new NativeRequest(options), member, text, signal, connectMs);
+    // The application could block the event loop before the batch leaves.
+    exchange.joinsBatch = pool.purpose !== "renewals";
     exchange.onConnectEnd = (elapsedMs, isFinished) => {
       if (pool.purpose === "renewals") return;
       // The time of an unfinished attempt is only a lower bound.

@@ -1,14 +1,18 @@
-// Waits that an AbortSignal can end, without leaving listeners on the signal.
+// Waits that a signal can end, without leaving listeners on the signal.
 import { after, now } from "./time.js";
+
+/** A signal of the application, or of a Scope. */
+export type Signal = AbortSignal | Pick<Scope, "aborted" | "reason" | "throwIfAborted" | "subscribe">;
 
 /** What ends a wait: the signal, or the monotonic time `deadline`. */
 export interface Limits {
-  readonly signal: AbortSignal;
+  readonly signal: Signal;
   readonly deadline: number;
 }
 
 export const ignore = (): void => undefined;
 
+const DEFAULT_REASON = Object.assign(new Error("This operation was aborted"), { name: "AbortError" });
 const actionsBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 
 function runActions(this: AbortSignal): void {
@@ -19,9 +23,10 @@ function runActions(this: AbortSignal): void {
  * Runs `action` when the signal aborts, or immediately if it has aborted. Returns a function that undoes
  * the registration. All actions of a signal share one listener, because Node warns about more than ten.
  */
-export function onAbort(signal: AbortSignal | undefined, action: () => void): () => void {
+export function onAbort(signal: Signal | undefined, action: () => void): () => void {
   if (signal?.aborted) action();
   if (!signal || signal.aborted) return ignore;
+  if (!("addEventListener" in signal)) return signal.subscribe(action);
   const actions = actionsBySignal.get(signal) ?? new Set();
   if (actions.size === 0) {
     actionsBySignal.set(signal, actions);
@@ -33,21 +38,48 @@ export function onAbort(signal: AbortSignal | undefined, action: () => void): ()
   };
 }
 
-/** An AbortController that also aborts with any of its parents. Node 18 lacks AbortSignal.any(). */
-export class Scope {
-  readonly #controller = new AbortController();
-  readonly #links: (() => void)[] = [];
-  readonly signal: AbortSignal = this.#controller.signal;
+/** Returns a signal for the application. `explain` supplies the reason if the abort has none. */
+export function toAbortSignal(signal: Signal, explain: () => unknown = ignore): AbortSignal {
+  const controller = new AbortController();
+  onAbort(signal, () => { controller.abort(signal.reason === DEFAULT_REASON ? explain() : signal.reason); });
+  return controller.signal;
+}
 
-  constructor(...parents: (AbortSignal | undefined)[]) {
+/**
+ * Like an AbortController that also aborts with any of its parents. Every call needs a scope, and a real
+ * AbortController takes too much CPU time for that.
+ */
+export class Scope {
+  readonly signal: Signal = this;
+  aborted = false;
+  reason: unknown;
+
+  readonly #actions = new Set<() => void>();
+  readonly #links: (() => void)[] = [];
+
+  constructor(...parents: (Signal | undefined)[]) {
     for (const parent of parents) {
-      if (!this.signal.aborted) this.#links.push(onAbort(parent, () => { this.abort(parent?.reason); }));
+      if (!this.aborted) this.#links.push(onAbort(parent, () => { this.abort(parent?.reason); }));
     }
   }
 
-  abort(reason?: unknown): void {
+  abort(reason: unknown = DEFAULT_REASON): void {
+    if (this.aborted) return;
+    this.aborted = true;
+    this.reason = reason;
     this.detach();
-    this.#controller.abort(reason);
+    for (const action of this.#actions) action();
+    this.#actions.clear();
+  }
+
+  throwIfAborted(): void {
+    if (this.aborted) throw this.reason;
+  }
+
+  /** Implements onAbort() for a scope that has not aborted. */
+  subscribe(action: () => void): () => void {
+    this.#actions.add(action);
+    return () => { this.#actions.delete(action); };
   }
 
   /** Removes the scope from its parents, which may live much longer. */
@@ -86,7 +118,7 @@ export async function outcomeOf<T>(task: () => T | Promise<T>): Promise<PromiseS
 }
 
 /** Resolves after the delay, or earlier if the signal aborts. */
-export async function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
+export async function pause(delayMs: number, signal?: Signal): Promise<void> {
   await settles(new Promise(ignore), { signal, deadline: now() + delayMs });
 }
 

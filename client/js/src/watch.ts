@@ -4,7 +4,7 @@ import { type Entry, toEntry } from "./keys.js";
 import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
 import { keepAlive } from "./time.js";
-import { type Limits, Scope, Waiters } from "./waiting.js";
+import { type Limits, Scope, type Signal, Waiters } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 export interface Change {
@@ -90,14 +90,14 @@ export function revisions(range: object, from: bigint | undefined, deliver: Deli
 class Feed<T> {
   readonly #subscription: Subscription;
   readonly #source: Source;
-  readonly #signal: AbortSignal;
+  readonly #signal: Signal;
   readonly #changed = new Waiters();
   readonly #lists: T[][] = [];
   #bytes = 0;
   #running: Scope | undefined;
   #end: { error: unknown } | undefined;
 
-  constructor(core: Core, signal: AbortSignal, createSource: (deliver: Deliver<T>) => Source) {
+  constructor(core: Core, signal: Signal, createSource: (deliver: Deliver<T>) => Source) {
     this.#subscription = new Subscription(core.streams);
     this.#signal = signal;
     this.#source = createSource((values, bytes) => {
@@ -130,7 +130,7 @@ class Feed<T> {
 }
 
 /** @internal Returns a watch of the source's values, once the source has made its first delivery. */
-export async function openWatch<T>(core: Core, signal: AbortSignal | undefined, limits: Limits,
+export async function openWatch<T>(core: Core, signal: Signal | undefined, limits: Limits,
   createSource: (deliver: Deliver<T>) => Source): Promise<Watch<T>> {
   const scope = new Scope(signal, core.lifetime.closing);
   const feed = new Feed(core, scope.signal, createSource);

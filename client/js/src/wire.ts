@@ -26,12 +26,13 @@ export interface Transacted {
 
 export type Holders = { token: Int64; owner: string; value: string; askedToResign: boolean }[];
 export interface LockState { holders: Holders }
+export interface Grant { token: Int64; revision: Int64; outerLease?: Int64; runStarted?: boolean }
 
 /** A claim without a token and without an error is waiting. */
 export interface Claim { lock: string; lease: Int64; attempt: Int64; token: Int64; error?: ErrorBody }
 
 /** What a renewal states about the claim of a lease. It is empty for a lease without a claim. */
-export interface Belief { attempt?: bigint; token?: bigint; downgrading?: true }
+export interface Belief { attempt?: bigint; token?: bigint; downgrading?: true; finished?: true }
 export interface Verdict { status: "none" | "absent" | "waiting" | "held" | "lost"; token: Int64 }
 
 export interface Instance {
@@ -63,13 +64,15 @@ export interface Responses {
     ttlMs: Int64[]; instances?: number[]; featureLevel?: number; sequences?: Int64[]; claims?: Verdict[];
   };
   "leases/revoke": object;
-  "locks/acquire": { token: Int64 };
+  "leases/show": { ttlMs: Int64; remainingMs: Int64; attached: string[]; more: boolean; unlocked: boolean };
+  "locks/acquire": Grant;
   "locks/cancel": object;
   "locks/downgrade": { token: Int64 };
-  "locks/enqueue": { token: Int64; revision: Int64 };
+  "locks/enqueue": Grant;
   "locks/proclaim": object;
   "locks/release": object;
   "locks/show": { locks: LockState[] };
+  "locks/startRun": object;
   "registry/deregister": object;
   "registry/mark": object;
   "registry/register": { revision: Int64 };
@@ -89,10 +92,10 @@ type NamedEvent =
   | { name: "watching"; data: { startRevision: Int64; seen?: { clusterId: Int64; epoch: Int64 } } }
   | { name: "keys"; data: { changes: Change[]; nextRevision: Int64; epoch: Int64; more: boolean } }
   | { name: "service"; data: { changes: InstanceChange[]; complete: boolean; lost: string[] } }
-  | { name: "locks"; data: { locks: LockState[] } }
+  | { name: "locks"; data: { locks: LockState[]; revision: Int64 } }
   | { name: "claims"; data: { claims: Claim[]; revision: Int64; snapshot: boolean; more: boolean } }
   | { name: "cluster"; data: { endpoints: string[] } }
-  | { name: "granted"; data: { token: Int64 } }
+  | { name: "granted"; data: Grant }
   | { name: "ended"; data: { error: ErrorBody } }
   | { name: "heartbeat" | "leaderLost" | "leaderFound"; data: object };
 

@@ -82,6 +82,8 @@ function lockOptions(request) {
     waitMs: request.try ? 0 : request.wait_ms,
     delayMs: request.delay_ms,
     ...request.keep_ms === undefined ? {} : { keepMs: request.keep_ms },
+    ...request.at_most_ms === undefined ? {} : { atMostMs: request.at_most_ms },
+    ...request.outlast_outages && { outlastOutages: true },
   };
 }
 
@@ -192,6 +194,9 @@ const operations = {
   async lock(request) {
     const { id, name, shared, permits, also, once, at_least_ms } = request;
     const options = { ...lockOptions(request), shared, permits, also, once, atLeastMs: at_least_ms };
+    if (request.inside !== undefined) {
+      options[request.reentrant ? "reenter" : "inside"] = handles.get(request.inside);
+    }
     return hold(id, await client.lock(name, options));
   },
 
@@ -207,8 +212,12 @@ const operations = {
     return client.lead(name, workOf(id), { value, signal, ttlMs }).catch(reportFailedWork);
   },
 
-  run_once: (request) => client.runOnce(request.name, request.run, workOf(request.id), lockOptions(request))
-    .then((outcome) => ({ outcome }), reportFailedWork),
+  run_once(request) {
+    let lost;
+    const options = { ...lockOptions(request), onLost: () => (lost = true) };
+    return client.runOnce(request.name, request.run, workOf(request.id), options)
+      .then((outcome) => ({ outcome }), reportFailedWork).then((result) => ({ ...result, lost }));
+  },
 
   finish: (request) => handles.get(request.handle).finish(request),
 

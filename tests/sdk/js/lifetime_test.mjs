@@ -22,7 +22,7 @@ describeWithMember("lifetime", (member) => {
     assert.equal(output, "finished\n");
   });
 
-  it("a lingering claims watch does not keep the process alive", async () => {
+  it("a lingering claims watch and a spare lease do not keep the process alive", async () => {
     const output = await runChild(async ({ Client, sleep }) => {
       const client = new Client();
       await Promise.all([1, 2].map(() => client.withLock("lingering", () => sleep(200))));

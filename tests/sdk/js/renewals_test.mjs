@@ -1,6 +1,7 @@
 // Verdicts, late renewals and sequence numbers. The tests advance the clock and answer each renewal.
 import { advance } from "./clock.mjs";
 import assert from "node:assert/strict";
+import { Agent } from "node:http";
 import { describe, it } from "node:test";
 import { LockLostError } from "holdfast";
 import { connectToFake, reject } from "./fake_member.mjs";
@@ -221,6 +222,25 @@ describe("late renewals", { timeout: 4 * LIMIT_MS }, () => {
     await first.answer("held", 1);
     await lock.release();
     assert.deepEqual(sockets.map((socket) => socket === first.socket), [true, false]);
+  });
+
+  it("a lock borrows the connection of a spare's renewals, unless another lock is held", async (test) => {
+    const sockets = [];
+    const record = (_, { socket }) => void sockets.push(socket);
+    const { client, renewal } = await start(test, {
+      "leases/grant": inTurn(() => ({ lease: 9, ttlMs: TTL, featureLevel: 13 })),
+      "locks/enqueue": record,
+      "locks/release": record,
+    });
+    await client.withLock("a", () => {}, OPTIONS);
+    const { socket, resolve } = await renewal();
+    const { mock } = test.mock.method(Agent.prototype, "keepSocketAlive");
+    resolve({ ttlMs: [TTL], featureLevel: 13 });
+    await until(() => mock.callCount() > 0, "the connection is idle");
+    assert.ok(mock.calls[0].this.options.timeout > TTL / 3, "the connection closes before the next renewal");
+    await client.withLock("a", () => {}, OPTIONS);
+    await client.withLock("a", () => client.lock("b", OPTIONS), OPTIONS);
+    assert.deepEqual(sockets.map((one) => one === socket), [true, true, true, true, true, false, false]);
   });
 
   it("an older response neither shortens the lease nor overrules a newer verdict", async (test) => {

@@ -10,6 +10,7 @@ import { connect, LIMIT_MS } from "./fixtures.mjs";
 const requireFromSdk = createRequire(createRequire(import.meta.url).resolve("holdfast"));
 const { Failure } = requireFromSdk("./failure.js");
 const { Transport } = requireFromSdk("./transport.js");
+const { pause } = requireFromSdk("./waiting.js");
 
 /** From the smallest supported TTL. Node's timers have a resolution of 1 ms, so all times are rounded up. */
 const TTLS_MS = [100, 1000, 2000, 10_000, 60_000];
@@ -20,31 +21,35 @@ const retryPauseMs = (ttlMs) => min(max(ttlMs / 20, 5), 250);
  * Returns a client whose member responds immediately, except to the methods in `withheld`. Every pause
  * with jitter has its longest duration.
  */
-function simulate(test, ttlMs) {
+function simulate(test, ttlMs, featureLevel = 12) {
   const clock = stopClock(test);
   const [requests, withheld] = [[], new Set(["leases/keepAlive"])];
   const received = (method) => requests.filter((request) => request.method === method);
   const usualResponses = {
-    "leases/grant": () => ({ lease: received("leases/grant").length, ttlMs, featureLevel: 12 }),
-    "leases/keepAlive": ({ leases }) => ({ ttlMs: leases.map(() => ttlMs), featureLevel: 12 }),
+    "leases/grant": () => ({ lease: received("leases/grant").length, ttlMs, featureLevel }),
+    "leases/keepAlive": ({ leases }) => ({ ttlMs: leases.map(() => ttlMs), featureLevel }),
   };
   test.mock.method(Math, "random", () => 1 - 2 ** -53);
   test.mock.method(Transport.prototype, "stream", async function* ({ signal }) {
-    if (!signal.aborted) await once(signal, "abort");
+    await pause(Infinity, signal);
     yield* [];
   });
   test.mock.method(Transport.prototype, "post", ({ method, body }) => new Promise((resolve, reject) => {
     const request = {
       method,
+      body,
       sentAt: performance.now(),
       respond: (fields) => resolve({ token: 7, revision: 1, ...usualResponses[method]?.(body), ...fields })
         ?? clock.settle(),
-      fail: () => reject(new Failure("temporary", "injected by the test")) ?? clock.settle(),
+      fail: (code) => reject(Failure.fromError({ code: code ?? "unavailable", message: "injected" }))
+        ?? clock.settle(),
     };
     requests.push(request);
     if (!withheld.has(method)) request.respond();
   }));
-  const client = connect(test, "127.0.0.1:1", { timeoutMs: 600_000, logger: { warn() {} } });
+  const log = [];
+  const logger = { warn: (message) => log.push(message) };
+  const client = connect(test, "127.0.0.1:1", { timeoutMs: 600_000, logger });
 
   async function hold(options) {
     const lock = await client.lock("a", { ttlMs, ...options });
@@ -67,7 +72,7 @@ function simulate(test, ttlMs) {
     await clock.advanceTo(timeMs);
     await assertLost(lock);
   }
-  return { clock, client, withheld, received, hold, renewalAt, assertLostAt };
+  return { clock, client, log, withheld, received, hold, renewalAt, assertLostAt };
 }
 
 /** Checks the signal first, because isSafe() would make the client notice the loss. */
@@ -247,4 +252,70 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
     await renewalAt(timeMs + dueMs);
     assert.equal(received("leases/grant").length, 1, "the lease is replaced");
   });
+});
+
+describe("feature level 13", { timeout: LIMIT_MS }, () => {
+  const scenario = (name, run, ttlMs = 9000) => it(name, (test) => run(simulate(test, ttlMs, 13)));
+  const times = (requests) => requests.map(({ sentAt }) => sentAt);
+
+  for (const [ttlMs, endMs] of [[900, 27_000], [60_000, 300_000]]) {
+    scenario(`a spare of ${ttlMs} ms is renewed as finished for ${endMs} ms`,
+      async ({ clock, withheld, received, hold }) => {
+        withheld.clear();
+        await (await hold()).release();
+        await clock.advanceTo(2 * endMs);
+        const claims = [{ attempt: received("locks/enqueue")[0].body.acquire.attempt, finished: true }];
+        for (const { body } of received("leases/keepAlive")) assert.deepEqual(body.claims, claims);
+        assert.deepEqual(times(received("leases/revoke")), [endMs]);
+      }, ttlMs);
+  }
+
+  const endings = {
+    "a revived claim": (renewal) => renewal.respond({ ttlMs: [0], claims: [{ status: "lost" }] }),
+    "a lower level": (renewal) => renewal.respond({ featureLevel: 12 }),
+    "a rejection of the field": (renewal) => renewal.fail("not_enabled"),
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    scenario(`a spare is given up after ${name}`, async ({ clock, log, received, hold, renewalAt }) => {
+      await (await hold()).release();
+      await end(await renewalAt(3000));
+      await clock.advanceTo(20_000);
+      assert.deepEqual([times(received("leases/keepAlive")), times(received("leases/revoke")), log],
+        [[3000], [3000], []]);
+    });
+  }
+
+  scenario("an outage ends a spare without a warning", async ({ clock, log, received, hold }) => {
+    await (await hold()).release();
+    await clock.advanceTo(20_000);
+    assert.deepEqual([times(received("leases/keepAlive")).filter((timeMs) => timeMs >= 8100), log], [[], []]);
+  });
+
+  scenario("the maximum hold time ends the lock and its renewals, but not its lease",
+    async ({ clock, withheld, received, hold }) => {
+      withheld.clear();
+      const lock = await hold({ atMostMs: 4500 });
+      await clock.advanceTo(4499);
+      assert.equal(lock.isSafe(), true);
+      await clock.advanceTo(4500);
+      assert.match(lock.signal.reason.message, /maximum hold time/);
+      await clock.advanceTo(20_000);
+      assert.deepEqual([times(received("leases/keepAlive")), received("leases/revoke")], [[3000], []]);
+    });
+
+  scenario("the maximum hold time applies before any timer fires", async ({ clock, client }) => {
+    await assert.rejects(client.withLock("a", () => clock.blockUntil(50), { atMostMs: 50 }), LockLostError);
+  });
+
+  scenario("a job waits for a renewal after a slow start of its run",
+    async ({ clock, client, withheld, received }) => {
+      withheld.add("locks/startRun");
+      let hasRun = false;
+      const running = client.runOnce("a", "monday", () => (hasRun = true));
+      await clock.advanceTo(6000);
+      await received("locks/startRun")[0].respond();
+      assert.equal(hasRun, false);
+      await received("leases/keepAlive").at(-1).respond();
+      assert.deepEqual([await running, received("locks/startRun").length], ["ran", 1]);
+    });
 });

@@ -1,0 +1,88 @@
+// Ref: docs/internals/client-protocol.md, "Nested requests".
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { Core } from "./core.js";
+import type { Hold } from "./hold.js";
+import { locksOf, type Terms } from "./request.js";
+
+const MAX_OWN_HOLDS = 16;
+
+/** One callback under a lock. Its timers and sockets can outlive the callback, which then clears `hold`. */
+interface Frame { hold: Hold | undefined }
+
+/** The outermost frame is first. A list never changes, because concurrent tasks share it. */
+const frames = new AsyncLocalStorage<readonly Frame[]>();
+let runningCallbacks = 0;
+
+/** Nests the requests of the callback, and of the tasks that it starts, in the hold. */
+export async function runInside<T>(hold: Hold, callback: () => Promise<T>): Promise<T> {
+  const frame: Frame = { hold };
+  const outer = frames.getStore()?.filter((one) => one.hold) ?? [];
+  runningCallbacks++;
+  try {
+    return await frames.run([...outer, frame], callback);
+  } finally {
+    frame.hold = undefined;
+    // Before Node 24, an enabled storage slows down every promise of the process.
+    if (--runningCallbacks === 0) frames.disable();
+  }
+}
+
+/** A listener must not inherit the holds of the task that happened to open the client's shared stream. */
+export function runOutsideHolds<T>(callback: () => T): T {
+  return frames.getStore() ? frames.run([], callback) : callback();
+}
+
+/** The holds that enclose one acquisition. Until close(), their leases are not reused for other locks. */
+export class Nesting {
+  /** The client's own holds, with the newest last. */
+  readonly holds: readonly Hold[];
+
+  readonly #core: Core;
+  readonly #terms: Terms;
+  #inherited: readonly bigint[];
+  #hasWarned = false;
+
+  /** `outer` is a hold that the caller has passed. The async context supplies the other holds. */
+  constructor(core: Core, terms: Terms, outer: Hold | undefined) {
+    const known = [...frames.getStore() ?? [], { hold: outer }]
+      .flatMap(({ hold }) => hold?.core === core ? [...hold.enclosing, hold] : []);
+    // The lease of a nested reader is among the inherited leases.
+    const held = [...new Set(known)].filter((hold) => hold.isSafe() && !hold.isNestedReader);
+    this.holds = held.slice(-MAX_OWN_HOLDS);
+    this.#core = core;
+    this.#terms = terms;
+    this.#inherited = core.config.outerLeases;
+    for (const { lease } of this.holds) lease.pins++;
+  }
+
+  /** In `inside`, an own hold of a requested lock would make the request a nested reader. */
+  get fields(): { inside: bigint[] | undefined; around: bigint[] | undefined } {
+    const inside = [...this.#inherited];
+    const around: bigint[] = [];
+    for (const hold of this.holds) (this.#commonLock(hold) ? around : inside).push(hold.lease.id);
+    return { inside: inside.length > 0 ? inside : undefined, around: around.length > 0 ? around : undefined };
+  }
+
+  /** Omits an inherited lease whose hold has ended from further requests. */
+  forget(lease: bigint): void {
+    this.#inherited = this.#inherited.filter((id) => id !== lease);
+  }
+
+  /** Logs a warning if the request waits for a lock that its caller holds. */
+  queued(): void {
+    const lock = this.holds.map((hold) => hold.isSafe() && this.#commonLock(hold)).find(Boolean);
+    if (!lock || this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#core.config.warn(`a request for lock ${lock} waits for its own holder, which can deadlock: `
+      + "release the lock first, or pass it as the option reenter");
+  }
+
+  close(): void {
+    for (const { lease } of this.holds) lease.pins--;
+  }
+
+  #commonLock({ terms }: Hold): string | undefined {
+    return locksOf(this.#terms).find((lock) => locksOf(terms).includes(lock));
+  }
+}
