@@ -25,6 +25,11 @@ class Sdks(unittest.TestCase):
             self.assertNotIn("0", row[3:5], table)
         self.assertEqual(list(self.directory.iterdir()), [])
 
+    def test_every_latency_is_measured_for_both_services(self):
+        table = sdks.output_of([sys.executable, "-B", str(COMPARE / "lock_latency.py"), "--bin", str(BIN),
+                                "--scratch", str(self.directory), "--rounds", "1", "--pause", "0.05"])
+        self.assertEqual([float(row.split("|")[4]) > 0 for row in table.splitlines()[2:]], [True] * 3, table)
+
 
 if __name__ == "__main__":
     unittest.main()
