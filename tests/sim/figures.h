@@ -99,6 +99,9 @@ enum class Figure : std::size_t {
   kClientsRestored,  ///< a backup was restored while the clients kept running
   kHealthRestored,   ///< a renewal showed that a restore had undone a report
   kOverloads,        ///< the members read no request for over a TTL
+  kSpareRefuted,     ///< a renewal found a revived claim on an idle lease
+  kRunStarted,       ///< a holder that had waited recorded its run
+  kHoldOverdue,      ///< a holder reached its maximum hold time
 
   // Only in worlds with rules.
   kRuleViolated,      ///< a client reported that a rule rejected its write
@@ -110,7 +113,7 @@ enum class Figure : std::size_t {
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
 constexpr auto kFirstRuleFigure = static_cast<std::size_t>(Figure::kRuleViolated);
-constexpr std::size_t kFigures = 91;
+constexpr std::size_t kFigures = 94;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 
@@ -202,6 +205,9 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "restores_under_clients",
                                                  "health_restored",
                                                  "overloads",
+                                                 "spares_refuted",
+                                                 "runs_started",
+                                                 "holds_overdue",
                                                  "rules_violated",
                                                  "rules_satisfied",
                                                  "leased_keys_deleted",

@@ -62,6 +62,7 @@ void LockChecker::begin_with(const state::Machine& machine, Token last_token) {
     for (const auto& [token, one] : stored.holders) {
       Claim& holder = lock.holders[token] = claim_of(one);
       holder.successor = one.successor;
+      holder.evict_at = one.since + one.terms.at_most;
       holder.is_unlocked = !one.eviction.by.empty();
     }
     for (const auto& [token, one] : stored.lost) (lock.reserved[token] = claim_of(one)).free_at = one.free_at;
@@ -82,6 +83,8 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
     return replacing_ && row.second.claim_of(replacing_) != nullptr;
   });
   if (requested_.lease && !has_older_claims) check_response(command, applied);
+  if (const auto* const start = std::get_if<lock::StartRun>(&command.operation); start && applied.reply)
+    start_run(*start);
   bool has_changes = false;
   for (const state::Event& event : applied.events) {
     const auto* const change = std::get_if<lock::Change>(&event);
@@ -95,6 +98,7 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
   if (!has_changes) return;
   for (const auto& [name, lock] : model_.locks) {
     check_whole(name, lock);
+    check_holders(name, lock, machine);
     check_served(name, lock, machine);
   }
 }
@@ -173,6 +177,7 @@ void LockChecker::follow(const lock::Change& change, const state::Command& comma
       if (waits) verdict_.fail(Invariant::kQueueOrder, "queued twice at " + change.lock);
       return lock.queue.push_back(asked);
     case kGranted:
+      asked.terms.defers_run = false;
       return granted(change, waits ? *waiter : asked, machine);
     case kReleased:
       return released(change, command);
@@ -180,9 +185,7 @@ void LockChecker::follow(const lock::Change& change, const state::Command& comma
       lock.holders[change.token].successor = std::get<state::AskToResign>(command.operation).successor;
       return;
     case kUnlocked:
-      verdict_.count(Figure::kUnlocked);
-      lock.holders[change.token].is_unlocked = true;
-      return;
+      return unlocked(change, command);
     case kDelayEnded:
       return reservation_ended(change, command);
     case kProclaimed:
@@ -219,7 +222,9 @@ void LockChecker::granted(const lock::Change& change, Claim claim, const state::
   if (!is_part) writer ? verdict_.count(Figure::kDowngraded) : check_turn(claim);
   if (!machine.leases().is_live(change.lease))
     verdict_.fail(Invariant::kDeadLease, "a dead lease was granted " + name);
-  if (!writer && !claim.terms.once.empty()) record_run(name, claim.terms);
+  if (!writer && !claim.terms.once.empty() && !claim.terms.defers_run) record_run(name, claim.terms);
+  claim.evict_at =
+      writer ? std::max(claim.evict_at, now_.cluster + milliseconds(1)) : now_.cluster + claim.terms.at_most;
   if (!lock.holders.empty())
     verdict_.count(claim.mode == lock::Mode::kShared ? Figure::kShared : Figure::kPermits);
   if (is_part) verdict_.count(Figure::kSeveralLocks);
@@ -236,6 +241,27 @@ void LockChecker::record_run(const std::string& name, const lock::Terms& terms) 
     verdict_.fail(Invariant::kExactlyOnce, "run " + terms.once + " of " + name + " is made twice");
   const bool is_new = runs_.insert_or_assign({name, terms.once}, Run{now_.cluster, terms.keep}).second;
   if (!is_new) verdict_.count(Figure::kRunRepeated);
+}
+
+void LockChecker::start_run(const lock::StartRun& start) {
+  const auto& holders = model_.at(start.lock).holders;
+  const auto holder = holders.find(start.token);
+  if (holder == holders.end())
+    return verdict_.fail(Invariant::kExactlyOnce, "a former holder starts a run of " + start.lock);
+  if (!holder->second.terms.defers_run) return;
+  verdict_.count(Figure::kRunStarted);
+  record_run(start.lock, holder->second.terms);
+  for (const std::string& name : holder->second.locks)
+    model_.locks[name].holders[start.token].terms.defers_run = false;
+}
+
+void LockChecker::unlocked(const lock::Change& change, const state::Command& command) {
+  Claim& holder = model_.locks[change.lock].holders[change.token];
+  holder.is_unlocked = true;
+  if (!is_one_of<state::TimeOutWaiters>(command)) return verdict_.count(Figure::kUnlocked);
+  verdict_.count(Figure::kHoldOverdue);
+  if (holder.terms.at_most == milliseconds(0) || holder.evict_at > now_.cluster)
+    verdict_.fail(Invariant::kLeaseLowerBound, change.lock + " is unlocked before its maximum hold time");
 }
 
 void LockChecker::check_room(const std::string& name, const Claim& claim) {
@@ -271,6 +297,7 @@ void LockChecker::released(const lock::Change& change, const state::Command& com
     return verdict_.fail(Invariant::kMutualExclusion, "released by another than the holder: " + change.lock);
   Claim& holder = row.mapped();
   holder.restart_minimum_hold(now_);
+  if (holder.terms.defers_run && !is_one_of<lock::Downgrade>(command)) holder.terms.at_least = {};
   const bool has_minimum_hold = holder.terms.at_least > milliseconds(0);
   if (frees_at_once(command)) freed_.insert(change.token);
   if (frees_at_once(command) || is_one_of<state::CancelAcquire>(command) || change.lease == replacing_) {
@@ -375,6 +402,19 @@ void LockChecker::check_whole(const std::string& name, const Lock& lock) {
       if (model_.at(other).holders.contains(token)) continue;
       verdict_.fail(Invariant::kAllOrNone, "a claim holds " + name + " without " + other);
     }
+  }
+}
+
+/// A deferred run is still unused, and the leader will wake up for each maximum hold time.
+void LockChecker::check_holders(const std::string& name, const Lock& lock, const state::Machine& machine) {
+  for (const auto& [token, holder] : lock.holders) {
+    const std::string& run = holder.terms.once;
+    if (holder.terms.defers_run && !has_run(name, run) &&
+        machine.locks().runs().find(name, run, now_.cluster))
+      verdict_.fail(Invariant::kExactlyOnce, "a waiter uses up a run of " + name + " without starting it");
+    if (holder.terms.at_most == milliseconds(0) || holder.is_unlocked) continue;
+    if (machine.locks().next_deadline().value_or(ClusterTime::max()) > holder.evict_at)
+      verdict_.fail(Invariant::kProgress, name + " can be held beyond its maximum hold time");
   }
 }
 

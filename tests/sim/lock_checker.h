@@ -47,6 +47,8 @@ class LockChecker {
   void check_room(const std::string& name, const Claim& claim);
   void check_turn(const Claim& claim);
   void record_run(const std::string& name, const lock::Terms& terms);
+  void start_run(const lock::StartRun& start);
+  void unlocked(const lock::Change& change, const state::Command& command);
   void released(const lock::Change& change, const state::Command& command);
   void reservation_ended(const lock::Change& change, const state::Command& command);
 
@@ -56,6 +58,7 @@ class LockChecker {
   void forget_runs(const state::ForgetRuns& forget);
   void check_downgraded(const lock::Downgrade& downgrade);
   void check_whole(const std::string& name, const Lock& lock);
+  void check_holders(const std::string& name, const Lock& lock, const state::Machine& machine);
   void check_served(const std::string& name, const Lock& lock, const state::Machine& machine);
 
   Verdict& verdict_;

@@ -111,7 +111,8 @@ bool LockModel::must_be_granted(const Claim& claim) const {
 }
 
 Token LockModel::token_for_nested_reader(const Claim& reader, LeaseId outer) const {
-  const bool is_plain = reader.terms.once.empty() && reader.terms.at_least == milliseconds(0);
+  const bool is_plain = reader.terms.once.empty() && reader.terms.at_least == milliseconds(0) &&
+                        reader.terms.at_most == milliseconds(0);
   if (reader.mode != lock::Mode::kShared || !is_plain || !reader.is_inside(outer)) return {};
   for (const auto& [token, holder] : at(*reader.locks.begin()).holders) {
     if (holder.lease != outer || holder.is_unlocked) continue;

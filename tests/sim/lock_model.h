@@ -27,7 +27,8 @@ struct LockModel {
     Time since = {};  ///< the start of terms.at_least
     std::string successor = {};
     bool is_unlocked = false;
-    ClusterTime free_at{0};  ///< the end of the lock delay
+    ClusterTime free_at{0};   ///< the end of the lock delay
+    ClusterTime evict_at{0};  ///< the end of terms.at_most
 
     milliseconds minimum_hold_left(Time now) const;
     /// Keeps only the rest of the minimum hold time, counted from `now`.

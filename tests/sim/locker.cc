@@ -91,7 +91,8 @@ void Locker::acquire() {
       [this](Result<node::Grant> grant) {
         if (!grant) return cancel();
         // A nested reader has nothing to release.
-        grant->outer_lease ? revoke(false) : granted(grant->token);
+        if (grant->outer_lease) return revoke(false);
+        wish_.terms.defers_run ? start_run(grant->token) : granted(grant->token);
       });
 }
 
@@ -100,6 +101,8 @@ void Locker::draw_terms() {
   const bool nests = kind_ == Kind::kOuter || kind_ == Kind::kInner;
   if (kind_ != Kind::kCandidates && random_.chance(nests ? 5 : 25))
     wish_.terms.at_least = milliseconds(random_.between(50, 700));
+  if (kind_ != Kind::kCandidates && random_.chance(nests ? 2 : 8))
+    wish_.terms.at_most = wish_.terms.at_least + milliseconds(random_.between(100, 900));
   if (kind_ == Kind::kReadersAndWriters) {
     draw_tables();
   } else if (kind_ == Kind::kOuter) {
@@ -123,6 +126,8 @@ void Locker::draw_terms() {
       wish_.terms.keep = milliseconds(random_.between(1000, 1300));
     }
     if (random_.chance(30)) wish_.also = {"table0"};
+    if (random_.chance(40)) wish_.mode = lock::Mode::kShared;
+    wish_.terms.defers_run = random_.chance(60);
   }
   world_.after(milliseconds(random_.between(1, 400)), [this] { meddle(); });
 }
@@ -168,6 +173,12 @@ void Locker::meddle() {
   if (held_) return say(state::Proclaim{wish_.lock, held_, "second value"}, patience, ignore);
   if (random_.chance(50))
     say(state::AskToResign{wish_.lock, {}, locker_name(random_.below(kMostWithModes))}, patience, ignore);
+}
+
+void Locker::start_run(Token token) {
+  if (random_.chance(15)) return revoke(false);  // the waiter has died
+  say(lock::StartRun{wish_.lock, token}, ttl_,
+      [this, token](const state::Reply& reply) { reply ? granted(token) : cancel(); });
 }
 
 /// The grant proves that the lease lived then; to be sure of it now, a keepalive may have to say so.

@@ -45,6 +45,7 @@ class Locker final : public Actor {
   void draw_inner_tables();
   void run_inside(const lock::Acquire& outer);
   void meddle();
+  void start_run(Token token);
   void granted(Token token);
   void hold(Token token);
   void end_hold(Token token);

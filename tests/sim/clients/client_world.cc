@@ -47,7 +47,7 @@ WorldOptions draw_client_world(std::uint64_t seed) {
                     .flipped_bit = 0,
                     .older_copy = 0,
                     .empty_disks = 0};
-  if (random.chance(30)) options.node.feature_level = kOlderLevel;
+  if (random.chance(45)) options.node.feature_level = random.chance(60) ? kOlderLevel : kJudgedClaimsLevel;
   options.has_cleanup = random.chance(25);
   return options;
 }
@@ -92,6 +92,7 @@ void ClientWorld::make_clients() {
     Line& line = new_line();
     lockers_.emplace_back(line, random_.fork(), i, ttl_, observer).start();
   }
+  if (random_.chance(50)) lockers_[1].enclose(lockers_[2]);
   for (std::uint64_t i = random_.between(2, 4); i > 0; --i) {
     Line& line = new_line();
     instances_.emplace_back(line, random_.fork(), i, ttl_, i > 2 || random_.chance(30)).start();
@@ -111,14 +112,25 @@ void ClientWorld::run_faults() {
   if (random_.chance(60)) upgrade_members(*cluster_, trouble / 3);
   run_for(trouble / 2);
   const Index backup_index = stage_.oracle->committed();
+  if (random_.chance(30)) rest_lockers();
   run_for(trouble * static_cast<int>(random_.between(1, 8)) / 10);
-  if (random_.chance(50)) restore(backup_index);
+  if (are_resting_ || random_.chance(40)) restore(backup_index);
   run_for(trouble / 4);
+}
+
+/// The backup then contains claims whose leases are spares at the time of the restore. A client gives up a
+/// spare that it cannot renew, so the lines are healed.
+void ClientWorld::rest_lockers() {
+  are_resting_ = true;
+  for (Line& line : lines_) line.faults = {.duplicate_percent = line.faults.duplicate_percent};
+  for (LockClient& locker : lockers_) {
+    if (random_.chance(70)) locker.rest();
+  }
 }
 
 void ClientWorld::change_a_line() {
   stage_.schedule.after(milliseconds(random_.between(50, 700)), [this] {
-    if (is_healed_) return;
+    if (is_healed_ || are_resting_) return;
     LineFaults& faults = lines_[random_.below(lines_.size())].faults;
     // A slow link that breaks leaves its client with the oldest possible confirmation.
     const bool breaks = faults.one_way > ttl_ / 10 && !faults.drops_requests && random_.chance(40);
@@ -151,7 +163,7 @@ LineFaults ClientWorld::draw_line_faults() {
 
 /// One member at a time, so that both versions run together.
 void ClientWorld::upgrade_members(World& cluster, Duration after) {
-  if (cluster.options_.node.feature_level != kOlderLevel) return;
+  if (cluster.options_.node.feature_level == state::kSupportedLevel) return;
   for (const auto& member : cluster.members_) {
     after += milliseconds(random_.between(100, 600));
     stage_.schedule.after(after, [this, one = member.get()] {
@@ -170,7 +182,7 @@ void ClientWorld::restore(Index backup_index) {
   run_for(random_.chance(60) ? milliseconds(random_.between(1, 200)) : ttl_ * 3 / 2);
 
   WorldOptions options = cluster_->options_;
-  if (load(backup->checkpoint).value()->feature_level() > kOlderLevel)
+  if (load(backup->checkpoint).value()->feature_level() > options.node.feature_level)
     options.node.feature_level = state::kSupportedLevel;
   restored_ = std::make_unique<World>(random_.next(), options, *cluster_);
   cluster_ = restored_.get();
@@ -238,6 +250,8 @@ void ClientWorld::heal_and_check() {
   run_for(Line::kLatestCopy + 2 * ttl_);
   // The latest copy of a forced revocation may stop a lease that has a whole TTL left.
   if (cluster_->options_.has_cleanup) run_for(2 * ttl_);
+  if (are_resting_) run_for(2 * ttl_);
+  for (LockClient& locker : lockers_) locker.wake();
   has_faults_ = false;
   check_health();
   check_progress(stage_.oracle->machine().feature_level() >= kJudgedClaimsLevel);
@@ -364,12 +378,21 @@ void ClientWorld::started_work(const LockClient& client) {
     stage_.verdict.fail(Invariant::kTokenOrder, client.name() + " receives a lower token of " +
                                                     client.lock() + " than an earlier holder");
   highest = std::max(highest, token);
+  // A restore forgets runs, like any other write.
+  const std::string& run = client.terms().once;
+  if (run.empty() || (restored_at_ != kNever && client.run_due() <= restored_at_)) return;
+  const bool is_recorded =
+      stage_.oracle->machine().locks().runs().all().contains(lock::RunKey(client.lock(), run));
+  if (!started_runs_.emplace(client.lock(), run).second || !is_recorded)
+    stage_.verdict.fail(Invariant::kExactlyOnce,
+                        client.name() + " starts a run that another client may start too");
 }
 
 void ClientWorld::lost_lock(const LockClient& client) {
   const bool is_refuted = client.claim()->lease()->state() == session::Lease::State::kRefuted;
   if (is_refuted) stage_.verdict.count(Figure::kHoldRefuted);
-  const bool has_cause = has_faults_ || &client.line() == impaired_;
+  const bool has_cause =
+      has_faults_ || &client.line() == impaired_ || client.terms().at_most > milliseconds(0);
   if (!has_cause || (is_refuted && holds(client)))
     stage_.verdict.fail(Invariant::kNoFalseLoss,
                         client.name() + " loses " + client.lock() + " without a cause");

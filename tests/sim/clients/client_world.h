@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -34,6 +35,7 @@ class ClientWorld {
  private:
   void make_clients();
   void run_faults();
+  void rest_lockers();
   void change_a_line();
   void revoke_leases(Line& line);
   LineFaults draw_line_faults();
@@ -70,11 +72,13 @@ class ClientWorld {
 
   const bool starts_ordered_;  ///< the first cluster supports feature level 12 from its start
   bool has_faults_ = false;
+  bool are_resting_ = false;
   bool is_healed_ = false;
   const Line* impaired_ = nullptr;  ///< stays bad after the other faults have ended
   Instant restored_at_ = kNever;
   Instant busy_until_ = Instant::min();  ///< as an overloaded member reports it
   std::map<std::string, Token> highest_tokens_;
+  std::set<lock::RunKey> started_runs_;
   /// Since when the cluster has each claim that its client has finished with, by lease and attempt.
   std::map<std::pair<LeaseId, std::uint64_t>, Instant> unwanted_since_;
 };

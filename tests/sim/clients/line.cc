@@ -14,9 +14,12 @@ namespace {
 constexpr milliseconds kMemberTimeout{400};
 constexpr milliseconds kRetryPause{20};
 
-bool has_newest_fields(const rpc::Request& request) {
+/// A member rejects the JSON fields of later versions.
+bool has_unknown_fields(const rpc::Request& request, std::uint16_t member_level) {
   const auto* const renewal = std::get_if<rpc::KeepAlive>(&request);
-  return renewal != nullptr ? !renewal->claims.empty() : rpc::required_level(request) >= kJudgedClaimsLevel;
+  if (renewal == nullptr) return rpc::required_level(request) > member_level;
+  if (renewal->claims.empty()) return false;
+  return (renewal->claims.front().is_finished ? kDeferredRunsLevel : kJudgedClaimsLevel) > member_level;
 }
 
 void remove_newest_fields(rpc::Answer& answer) {
@@ -69,7 +72,7 @@ void Line::deliver(Member& member, const rpc::Request& request, Duration timeout
     stage_.schedule.after(draw_delay(), [done, answer = std::move(answer)] { done(answer); });
   };
   if (!member.serves()) return respond(fail(Errc::kUnknown, "the proxy cannot reach the member"));
-  if (member.options().feature_level < kJudgedClaimsLevel && has_newest_fields(request))
+  if (has_unknown_fields(request, member.options().feature_level))
     return respond(fail(Errc::kInvalidArgument, "unknown field"));
   member.run([this, &member, request, timeout, respond, floor = stage_.acknowledged] {
     rpc::CallOptions options;

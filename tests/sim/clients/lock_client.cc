@@ -8,7 +8,7 @@ namespace holdfast::sim {
 namespace {
 constexpr milliseconds kRequestPause{20};
 constexpr milliseconds kWatchDelay{60};
-constexpr milliseconds kIdleTime{1000};
+constexpr milliseconds kIdleCheck{100};
 }  // namespace
 
 LockClient::LockClient(Line& line, Random random, std::uint64_t number, milliseconds ttl, Observer observer)
@@ -24,6 +24,11 @@ bool LockClient::is_safe() const {
   return claim_ && claim_->state() == State::kHeld && claim_->lease()->safe_for(line_.now()) > Duration(0);
 }
 
+void LockClient::enclose(LockClient& inner) {
+  inner_ = &inner;
+  inner.outer_ = this;
+}
+
 void LockClient::finish() {
   is_finishing_ = true;
   if (claim_ && claim_->is_pending()) end();
@@ -33,15 +38,34 @@ void LockClient::pause() {
   ++step_;
   claim_.reset();
   line_.after(milliseconds(random_.between(1, random_.chance(70) ? 5 : 300)), [this] {
-    if (!is_finishing_) begin();
+    if (is_finishing_) return;
+    is_resting_ ? line_.after(ttl_, [this] { pause(); }) : begin();
   });
 }
 
-void LockClient::begin() {
+void LockClient::draw_request() {
   // A claim that is left behind on the rare lock is not replaced soon by the next request.
-  lock_ = random_.chance(8) ? "rare" : random_.chance(70) ? "busy" : "quiet";
-  queues_ = !gives_up_ || random_.chance(85);
-  claim_.emplace(++attempt_);
+  const char* const name = random_.chance(8) ? "rare" : random_.chance(70) ? "busy" : "quiet";
+  request_ = {name, {}, lock::Mode::kExclusive, name_, !gives_up_ || random_.chance(85), {}};
+  if (outer_ != nullptr && outer_->is_safe() && outer_->lock() == "busy" && outer_->request_.also.empty()) {
+    if (std::exchange(enclosing_token_, outer_->claim_->token()) != outer_->claim_->token()) {
+      request_.lock = "quiet";
+      request_.terms.inside = {outer_->claim_->lease()->id()};
+    }
+  }
+  if (lock() == "busy" && random_.chance(15)) request_.also = {"quiet"};
+  if (!gives_up_) return;
+  if (random_.chance(25)) {
+    const Instant now = line_.stage().schedule.now();
+    run_due_ = now - now.time_since_epoch() % ttl_;
+    request_.terms.once = std::to_string(now.time_since_epoch() / ttl_);
+  }
+  if (!line_.is_released_client() && random_.chance(10)) request_.terms.at_most = ttl_ / 2;
+}
+
+void LockClient::begin() {
+  draw_request();
+  claim_.emplace(++attempt_, request_.queue && !terms().once.empty());
   if (const Renewer::Lease idle = std::exchange(idle_, nullptr)) {
     const bool is_usable = idle->safe_for(line_.now()) > Duration(ttl_) / 2;
     is_usable ? use(idle, true) : renewer_.revoke(idle->id(), ttl_);
@@ -74,7 +98,7 @@ void LockClient::use(const Renewer::Lease& lease, bool is_reused) {
 void LockClient::advance() {
   ++step_;
   if (claim_->accept(line_.now())) return work();
-  line_.stage().verdict.trace("claim", name_ + " " + lock_, static_cast<int>(claim_->state()),
+  line_.stage().verdict.trace("claim", name_ + " " + lock(), static_cast<int>(claim_->state()),
                               claim_->token().value());
   switch (claim_->state()) {
     case State::kLeasing:
@@ -90,6 +114,8 @@ void LockClient::advance() {
       if (line_.now() < claim_->give_back_at())
         line_.at(claim_->give_back_at(), in_this_step([this] { advance(); }));
       return;
+    case State::kStartingRun:
+      return start_run();
     case State::kRestarting:
       line_.stage().verdict.count(Figure::kClaimRestarted);
       withdraw();
@@ -101,11 +127,13 @@ void LockClient::advance() {
 }
 
 void LockClient::request() {
-  lock::Acquire acquire{lock_, claim_->lease()->id(), lock::Mode::kExclusive, name_, queues_, {}};
+  lock::Acquire acquire = request_;
+  acquire.lease = claim_->lease()->id();
+  acquire.terms.defers_run = claim_->defers_run();
   acquire.attempt = claim_->attempt();
   acquire.sequence = claim_->sequence();
   claim_->request_sent();
-  line_.attempt(rpc::AcquireLock{acquire, enqueues_ && queues_},
+  line_.attempt(rpc::AcquireLock{acquire, enqueues_ && acquire.queue},
                 in_this_step([this](const Result<rpc::Answer>& answer) { answered(answer); }));
 }
 
@@ -113,14 +141,16 @@ void LockClient::answered(const Result<rpc::Answer>& answer) {
   const auto again = in_this_step([this] { request(); });
   if (!Line::is_definite(answer)) return line_.after(kRequestPause, again);
   if (!answer) {
+    const Errc error = answer.error().code;
     claim_->request_failed();
     // A new cluster rejects locks/enqueue until it has raised its feature level.
-    if (answer.error().code == Errc::kNotEnabled && claim_->sequence() == 0)
+    if (error == Errc::kNotEnabled && claim_->sequence() == 0 && terms().at_most == milliseconds(0))
       return line_.after(kRequestPause, again);
-    return claim_->rejected(answer.error().code) ? end() : advance();
+    if (!claim_->rejected(error)) return advance();
+    return claim_->finish_rejected(error, line_.now()) ? keep_idle() : end();
   }
-  if (const Token token = std::get<node::Grant>(*answer).token) {
-    claim_->granted(token, line_.now());
+  if (const auto& grant = std::get<node::Grant>(*answer); grant.token) {
+    claim_->granted(grant.token, line_.now(), grant.is_run_started);
     return advance();
   }
   claim_->queued();
@@ -135,19 +165,37 @@ void LockClient::await_watch() {
               }));
 }
 
+void LockClient::start_run() {
+  line_.call(lock::StartRun{lock(), claim_->token()}, claim_->give_back_at(),
+             in_this_step([this](const Result<rpc::Answer>& answer) {
+               if (answer) claim_->run_started();
+               !answer && claim_->run_rejected(answer.error().code) ? end() : advance();
+             }));
+}
+
 void LockClient::work() {
   ++grants_;
   renewer_.watch_for_lapse(claim_->lease()->id());
-  line_.stage().verdict.trace("holds", name_ + " " + lock_, claim_->token().value());
+  line_.stage().verdict.trace("holds", name_ + " " + lock(), claim_->token().value());
   observer_.started_work(*this);
   const auto longest = static_cast<std::uint64_t>(random_.chance(20) ? 3 * ttl_.count() : 40);
-  line_.after(milliseconds(random_.between(1, longest)),
-              in_this_step([this] { random_.chance(20) ? downgrade() : release(); }));
+  line_.after(milliseconds(random_.between(1, longest)), in_this_step([this] { end_work(); }));
+  if (terms().at_most == milliseconds(0)) return;
+  line_.after(terms().at_most, in_this_step([this] {
+                claim_->maximum_hold_ended();
+                if (claim_->state() == State::kLost) advance();
+              }));
+}
+
+void LockClient::end_work() {
+  if (inner_ != nullptr && inner_->claim_ && inner_->terms().inside == std::vector{claim_->lease()->id()})
+    return line_.after(kRequestPause, in_this_step([this] { end_work(); }));
+  random_.chance(20) ? downgrade() : release();
 }
 
 void LockClient::downgrade() {
   claim_->set_downgrade(session::Claim::Downgrade::kUncertain);
-  const rpc::DowngradeLock request{{lock_, claim_->lease()->id(), claim_->token()}};
+  const rpc::DowngradeLock request{{lock(), claim_->lease()->id(), claim_->token()}};
   line_.call(request, line_.now() + ttl_, in_this_step([this](const Result<rpc::Answer>& answer) {
                if (!answer) return release();
                claim_->set_downgrade(session::Claim::Downgrade::kDone, std::get<node::Grant>(*answer).token);
@@ -157,20 +205,28 @@ void LockClient::downgrade() {
 
 void LockClient::release() {
   claim_->begin_release();
-  line_.call(state::ReleaseLock{lock_, claim_->token()}, line_.now() + ttl_,
+  line_.call(state::ReleaseLock{lock(), claim_->token()}, line_.now() + ttl_,
              in_this_step([this](const Result<rpc::Answer>& answer) {
                const bool is_reusable = Line::is_definite(answer) && claim_->released(line_.now());
                if (!answer || !is_reusable) return end();
-               keep_idle(claim_->lease());
-               pause();
+               keep_idle();
              }));
 }
 
-void LockClient::keep_idle(const Renewer::Lease& lease) {
-  idle_ = lease;
-  renewer_.keep(lease, {});
-  line_.after(kIdleTime, [this, attempt = attempt_] {
-    if (attempt == attempt_ && idle_) renewer_.revoke(std::exchange(idle_, nullptr)->id(), ttl_);
+void LockClient::keep_idle() {
+  idle_ = claim_->lease();
+  idle_since_ = line_.now();
+  renewer_.keep(idle_, {});
+  check_idle();
+  pause();
+}
+
+void LockClient::check_idle() {
+  line_.after(kIdleCheck, [this, attempt = attempt_] {
+    if (attempt != attempt_) return;
+    if (line_.now() < idle_->idle_until(idle_since_, !is_finishing_)) return check_idle();
+    if (idle_->state() == session::Lease::State::kRefuted) line_.stage().verdict.count(Figure::kSpareRefuted);
+    renewer_.revoke(std::exchange(idle_, nullptr)->id(), ttl_);
   });
 }
 
@@ -182,8 +238,8 @@ void LockClient::withdraw() {
   if (cleanup.first == First::kNothing) return renewer_.revoke(cleanup.lease, ttl_);
   const rpc::Request first =
       cleanup.first == First::kRelease
-          ? rpc::Request(state::ReleaseLock{lock_, claim_->token()})
-          : rpc::Request(state::CancelAcquire{lock_, cleanup.lease, claim_->attempt(), cleanup.sequence});
+          ? rpc::Request(state::ReleaseLock{lock(), claim_->token()})
+          : rpc::Request(state::CancelAcquire{lock(), cleanup.lease, claim_->attempt(), cleanup.sequence});
   line_.call(first, line_.now() + ttl_,
              [this, cleanup](const Result<rpc::Answer>&) { renewer_.revoke(cleanup.lease, ttl_); });
 }

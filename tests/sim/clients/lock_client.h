@@ -28,12 +28,20 @@ class LockClient {
   void start() { pause(); }
   /// From now on, every request waits until it is granted.
   void stop_giving_up() { gives_up_ = false; }
+  /// Starts no further acquisition until wake(), so that the lease stays a spare.
+  void rest() { is_resting_ = true; }
+  void wake() { is_resting_ = false; }
+  /// While this client holds the first lock, `inner` requests the second, and the hold waits for that.
+  void enclose(LockClient& inner);
   /// Ends the current acquisition, and starts no other.
   void finish();
 
   const std::string& name() const { return name_; }
   const Line& line() const { return line_; }
-  const std::string& lock() const { return lock_; }
+  const std::string& lock() const { return request_.lock; }
+  const lock::Terms& terms() const { return request_.terms; }
+  /// When the first client may have requested the run of terms().
+  Instant run_due() const { return run_due_; }
   /// Null between two acquisitions.
   const session::Claim* claim() const { return claim_ ? &*claim_ : nullptr; }
   /// Whether the application may believe that it holds lock().
@@ -45,15 +53,19 @@ class LockClient {
 
   void pause();
   void begin();
+  void draw_request();
   void advance();
   void use(const Renewer::Lease& lease, bool is_reused);
   void request();
   void answered(const Result<rpc::Answer>& answer);
   void await_watch();
+  void start_run();
   void work();
+  void end_work();
   void downgrade();
   void release();
-  void keep_idle(const Renewer::Lease& lease);
+  void keep_idle();
+  void check_idle();
   void withdraw();
   void end();
   /// Returns: `step`, which does nothing once the client has moved to another step.
@@ -73,14 +85,19 @@ class LockClient {
   const Observer observer_;
   bool gives_up_ = true;
   bool is_finishing_ = false;
+  bool is_resting_ = false;
   std::uint64_t grants_ = 0;
+  const LockClient* outer_ = nullptr;
+  const LockClient* inner_ = nullptr;
+  Token enclosing_token_;  ///< each outer hold has one nested request
 
   std::uint64_t attempt_;
   std::uint64_t step_ = 0;
-  std::string lock_;
-  bool queues_ = true;
+  lock::Acquire request_;
+  Instant run_due_;
   std::optional<session::Claim> claim_;
   Renewer::Lease idle_;
+  Instant idle_since_;
 };
 
 }  // namespace holdfast::sim
