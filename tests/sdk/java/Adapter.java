@@ -18,19 +18,24 @@ public final class Adapter {
 
     private Adapter() {}
 
-    /** Serves each request in its own thread, which {@code cancel} interrupts. */
+    /** Serves each request in its own thread or in that of its outer lock. {@code cancel} interrupts it. */
     public static void main(String[] arguments) throws IOException {
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         var operations = new Operations();
-        Map<Long, Thread> threads = new HashMap<>();
+        Map<Long, RequestThread> threads = new HashMap<>();
         for (String line = input.readLine(); line != null; line = input.readLine()) {
             Message request = Message.parse(line);
             long id = request.integer("id");
             if (request.text("op").equals("cancel")) {
-                operations.cancel(request.integer("handle"), threads.get(request.integer("handle")));
+                long handle = request.integer("handle");
+                operations.markCancelled(handle);
+                threads.get(handle).cancel(handle);
                 Message.of("id", id).with("ok", new Message()).print();
             } else {
-                threads.put(id, startDaemon(() -> serve(operations, request).with("id", id).print()));
+                RequestThread thread = request.has("inside") ? threads.get(request.integer("inside"))
+                        : RequestThread.start(() -> operations.isLock(id));
+                threads.put(id, thread);
+                thread.submit(id, () -> serve(operations, request).with("id", id).print());
             }
         }
         // Returning with an open client shows that the SDK's threads do not keep a program alive.

@@ -1,6 +1,6 @@
 import holdfast.HoldfastClient;
 import holdfast.Lock;
-import holdfast.RunOutcome;
+import holdfast.RunResult;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -32,9 +32,10 @@ final class Jobs {
 
     Message runOnce(HoldfastClient client, Message request) throws InterruptedException {
         try {
-            RunOutcome outcome = client.runOnce(request.text("name"), request.text("run"),
+            RunResult result = client.runOnceWithResult(request.text("name"), request.text("run"),
                     Requests.lockOptions(request), lock -> work(request.integer("id"), lock));
-            return Message.of("outcome", outcome.name().toLowerCase(Locale.ROOT));
+            Message outcome = Message.of("outcome", result.outcome().name().toLowerCase(Locale.ROOT));
+            return result.lostLock() ? outcome.with("lost", true) : outcome;
         } catch (Failed e) {
             return Message.of("failed", true);
         }

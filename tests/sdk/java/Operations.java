@@ -87,9 +87,12 @@ final class Operations {
         }
     }
 
-    void cancel(long handle, Thread thread) {
+    boolean isLock(long handle) {
+        return handles.get(handle) instanceof Lock;
+    }
+
+    void markCancelled(long handle) {
         cancelled.add(handle);
-        thread.interrupt();
     }
 
     private void release(Message request) throws Exception {

@@ -113,6 +113,15 @@ final class Requests {
         if (request.has("at_least_ms")) {
             options = options.atLeast(request.millis("at_least_ms"));
         }
+        if (request.has("at_most_ms")) {
+            options = options.atMost(request.millis("at_most_ms"));
+        }
+        if (request.flag("outlast_outages")) {
+            options = options.outlastOutages();
+        }
+        if (request.flag("reentrant")) {
+            options = options.reentrant();
+        }
         return options;
     }
 

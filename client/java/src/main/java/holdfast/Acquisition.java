@@ -6,6 +6,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 
 /**
@@ -25,10 +26,12 @@ final class Acquisition<T> {
 
     private final Core core;
     private final LockRequest request;
+    private final Nesting nesting;
     private final Delivery<T> delivery;
     private final Monitor monitor;
     private final CompletableFuture<T> result = new CompletableFuture<>();
     private final Runnable onEnd;
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
     /** The time in which a member must first respond. Null afterward, because a waiter outlasts outages. */
     private volatile Deadline firstContact;
 
@@ -43,18 +46,21 @@ final class Acquisition<T> {
     private boolean wasBusy;
     private boolean isDone;
 
-    Acquisition(Core core, LockRequest request, Delivery<T> delivery) {
+    Acquisition(Core core, LockRequest request, Nesting nesting, Delivery<T> delivery) {
         this.core = core;
         this.request = request;
+        this.nesting = nesting;
         this.delivery = delivery;
         monitor = core.claims().monitor();
-        firstContact = request.options().fields().text("mode").equals("candidate") ? null : core.deadline();
+        firstContact = request.queues() && request.options().outlastsOutages() ? null : core.deadline();
         core.callbacks().reserve(1); // onLost must also run when the process cannot start threads.
         onEnd = core.addRequest(result);
     }
 
     CompletableFuture<T> start() {
+        core.leases().idle().pin(nesting.ownLeases());
         if (!core.lanes().acquires().tryExecute(nextLease())) {
+            unlessDone(this::finish);
             onEnd.run();
             throw Threads.exhausted();
         }
@@ -78,6 +84,18 @@ final class Acquisition<T> {
 
     void reachedCluster() {
         firstContact = null;
+    }
+
+    Nesting nesting() {
+        return nesting;
+    }
+
+    void joinedQueue() {
+        reachedCluster();
+        if (nesting.overlaps(request) && !hasWarned.getAndSet(true)) {
+            core.lanes().log(Level.WARNING, "the request for lock \"" + request.name() + "\" waits for its "
+                    + "own holder; release the lock first, or use LockOptions.reentrant()");
+        }
     }
 
     private void unlessDone(Runnable step) {
@@ -155,6 +173,12 @@ final class Acquisition<T> {
     void claimFailed(Throwable error) {
         boolean isDenied = hasCode(error, "lock_held", "wait_timed_out");
         wasBusy |= isDenied || claim.wasQueued();
+        if (hasCode(error, "lock_held") && !claim.isAmbiguous() && !claim.wasGranted()) {
+            claim.recycle();
+            claim = null;
+            fail(error);
+            return;
+        }
         mayBeGranted |= claim.wasGranted() || claim.isAmbiguous() && !isDenied;
         if (request.runsOnce() && claim.isAmbiguous() && !mayBeGranted) {
             // A retry would have returned an earlier grant, unless an operator has unlocked that grant.
@@ -177,6 +201,11 @@ final class Acquisition<T> {
         } else {
             retryOrFail(error);
         }
+    }
+
+    /** Another holder has started the run, which proves that the current claim has not used it up. */
+    void runWasTaken(Throwable error) {
+        fail(error);
     }
 
     private void retryOrFail(Throwable error) {
@@ -230,6 +259,7 @@ final class Acquisition<T> {
             grant.abandon();
         }
         cancelClaim();
+        core.leases().idle().unpin(nesting.ownLeases());
     }
 
     private void cancelClaim() {
@@ -239,7 +269,7 @@ final class Acquisition<T> {
         }
     }
 
-    private static boolean hasCode(Throwable error, String... codes) {
+    static boolean hasCode(Throwable error, String... codes) {
         return error instanceof RejectedException rejection && rejection.is(codes);
     }
 }

@@ -10,6 +10,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The calls of {@link HoldfastClient} as methods that return futures. A waiting lock request occupies no
@@ -30,11 +31,12 @@ public final class AsyncClient {
     }
 
     private final Core core;
-    private final Executor lockCompletions;
+    /** Whether the calling thread waits for each future, which then has no dependent stages. */
+    private final boolean isBlocking;
 
-    AsyncClient(Core core, Executor lockCompletions) {
+    AsyncClient(Core core, boolean isBlocking) {
         this.core = core;
-        this.lockCompletions = lockCompletions;
+        this.isBlocking = isBlocking;
     }
 
     /** See {@link HoldfastClient#get}. */
@@ -155,7 +157,7 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#lock(String, LockOptions)}. */
     public CompletableFuture<Lock> lock(String name, LockOptions options) {
-        return acquire(() -> LockRequest.waiting(name, options), Lock::new, null);
+        return acquire(() -> LockRequest.waiting(name, options), hold -> new Lock(hold, name), null);
     }
 
     /** See {@link HoldfastClient#tryLock(String)}. */
@@ -166,7 +168,7 @@ public final class AsyncClient {
     /** See {@link HoldfastClient#tryLock(String, LockOptions)}. */
     public CompletableFuture<Optional<Lock>> tryLock(String name, LockOptions options) {
         return acquire(() -> LockRequest.trying(name, options, core.deadline()),
-                hold -> Optional.of(new Lock(hold)), Optional.empty());
+                hold -> Optional.of(new Lock(hold, name)), Optional.empty());
     }
 
     /** See {@link HoldfastClient#runOnce(String, String, Work)}. */
@@ -178,6 +180,15 @@ public final class AsyncClient {
     public CompletableFuture<RunOutcome> runOnce(String name, String run, LockOptions options,
             Work<Lock, ?> job) {
         var result = new CompletableFuture<RunOutcome>();
+        var recipes = new LockRecipes(core, new HoldfastClient(core));
+        return onOwnThread(result,
+                () -> recipes.runOnce(name, options.once(run), job, result::isDone).outcome());
+    }
+
+    /** See {@link HoldfastClient#runOnceWithResult}. */
+    public CompletableFuture<RunResult> runOnceWithResult(String name, String run, LockOptions options,
+            Work<Lock, ?> job) {
+        var result = new CompletableFuture<RunResult>();
         var recipes = new LockRecipes(core, new HoldfastClient(core));
         return onOwnThread(result, () -> recipes.runOnce(name, options.once(run), job, result::isDone));
     }
@@ -203,7 +214,8 @@ public final class AsyncClient {
 
     /** See {@link HoldfastClient#campaign(String, String, LockOptions)}. */
     public CompletableFuture<Leadership> campaign(String name, String value, LockOptions options) {
-        return acquire(() -> LockRequest.waiting(name, options.candidate(value)), Leadership::new, null);
+        return acquire(() -> LockRequest.waiting(name, options.candidate(value)),
+                hold -> new Leadership(hold, name), null);
     }
 
     /** See {@link HoldfastClient#leader}. */
@@ -268,8 +280,27 @@ public final class AsyncClient {
     }
 
     private <T> CompletableFuture<T> acquire(Supplier<LockRequest> request, Function<Hold, T> wrap, T busy) {
-        var delivery = new Acquisition.Delivery<>(lockCompletions, wrap, busy);
-        return start(() -> new Acquisition<>(core, request.get(), delivery).start());
+        Executor completions = isBlocking ? Runnable::run : core.lanes().completions();
+        return start(() -> acquire(request.get(), new Acquisition.Delivery<>(completions, wrap, busy)));
+    }
+
+    private <T> CompletableFuture<T> acquire(LockRequest request, Acquisition.Delivery<T> delivery) {
+        Optional<Lock> own = !request.options().isReentrant() ? Optional.empty() : callerLocks(request)
+                .filter(lock -> lock.hold().terms().overlaps(request.terms())).findFirst();
+        if (own.isPresent()) {
+            Hold hold = own.get().reenter(request.terms());
+            return CompletableFuture.completedFuture(delivery.wrap().apply(hold));
+        }
+        Nesting nesting = Nesting.of(core.inheritedLeases(), callerLocks(request));
+        return new Acquisition<>(core, request, nesting, delivery).start();
+    }
+
+    /** One thread can start the futures of many independent workers, so its locks do not enclose them. */
+    private Stream<Lock> callerLocks(LockRequest request) {
+        Optional<Lock> outer = request.options().outer();
+        Arguments.require(outer.isEmpty() || outer.get().hold().core() == core,
+                "the lock that was passed to inside belongs to another client; use one client for both");
+        return isBlocking ? Stream.concat(outer.stream(), core.threadLocks().current()) : outer.stream();
     }
 
     /** Starts a call that waits without a thread, so any number of such calls can be in progress. */

@@ -33,6 +33,7 @@ final class Call {
     private Reason reason;
     private Session.Slot slot;
     private boolean lacksSession;
+    private boolean isQuiet;
     private boolean isAmbiguous;
     private String token = "";
     private int logins;
@@ -58,6 +59,12 @@ final class Call {
     /** Sends a reason with each attempt, if the cluster supports reasons. The reason can be null. */
     Call withReason(Lease lease, Reason why) {
         reason = lease.isOrdered() ? why : null;
+        return this;
+    }
+
+    /** Hides the call's failures from the application. They count as no outage, and cause no login. */
+    Call quietly() {
+        isQuiet = true;
         return this;
     }
 
@@ -174,7 +181,7 @@ final class Call {
             isAmbiguous = isWrite();
             throw e;
         } catch (Failure failure) {
-            core.members().report(route, failure);
+            core.members().report(route, failure, isQuiet);
             throw failure;
         }
     }
@@ -202,7 +209,7 @@ final class Call {
             reason = null; // The sequence number stays, because the reason alone may be invalid.
         } else if (sequence != 0 && failure.mayRejectNewField()) {
             sequence = 0;
-        } else if (kind != Kind.LOGIN && logins < MAX_LOGINS
+        } else if (kind != Kind.LOGIN && !isQuiet && logins < MAX_LOGINS
                 && core.authenticator().recover(failure, token)) {
             logins++;
         } else if (!isAmbiguous) {

@@ -1,6 +1,7 @@
 package holdfast;
 
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * A lock request under one lease. A claim uses a thread only while it sends a request. Callers must hold the
@@ -12,13 +13,15 @@ import java.util.Optional;
  * </pre>
  *
  * <p>A renewal can report the grant in any state. A claim stays GRANTED until its lease is safe enough for
- * the work, and gives the lock back if that takes more than one TTL.
+ * the work and a deferred run is recorded. It gives the lock back if that takes more than one TTL.
  */
 final class Claim {
     private static final long HEARTBEAT_MILLIS = 1000;
     /** An attempt gets half of this time, after which the claim leaves a hung member. */
     private static final long CALL_MILLIS = 6000;
     private static final int MAX_LOGINS = 2;
+    private static final long DEFERRED_RUN_LEVEL = 13;
+    private static final long MAXIMUM_HOLD_LEVEL = 13;
 
     private enum State { READY, SENDING, QUEUED, GRANTED, DONE }
 
@@ -30,6 +33,8 @@ final class Claim {
     private final LockLeases.Use use;
     private final Lease lease;
     private final Claims.Key key;
+    /** The feature level at the start of the claim. */
+    private final long level;
 
     // Owned by the sending thread.
     private final Backoff backoff = Backoff.forCalls();
@@ -40,6 +45,7 @@ final class Claim {
     private volatile Failure cause;
     private volatile boolean isAmbiguous;
     private volatile boolean wasQueued;
+    private volatile boolean defersRun;
 
     // Guarded by the monitor.
     private State state = State.READY;
@@ -51,6 +57,10 @@ final class Claim {
     private long token;
     /** The time at which a GRANTED claim gives the lock back. */
     private Deadline grantExpiry;
+    /** The grant for which the cluster has recorded the deferred run, or 0. */
+    private long runToken;
+    /** The pending call of locks/startRun, or null. */
+    private CompletableFuture<Json> runStart;
 
     Claim(Core core, Acquisition<?> owner, LockRequest request, LockLeases.Use use) {
         this.core = core;
@@ -62,6 +72,9 @@ final class Claim {
         lease = use.lease();
         key = claims.key(request.name(), use);
         lease.startClaim(key.attempt(), () -> checkAfter(0));
+        level = lease.level();
+        defersRun = request.queues() && request.runsOnce() && level >= DEFERRED_RUN_LEVEL
+                && lease.claimSequence() != 0;
     }
 
     Claims.Key key() {
@@ -87,7 +100,10 @@ final class Claim {
 
     /** Makes one attempt. A stream lasts for the whole wait, so it must not occupy a thread of the lane. */
     void send() {
-        if (request.queues() && !claims.canEnqueue()) {
+        if (request.terms().atMostMillis() != 0 && level < MAXIMUM_HOLD_LEVEL) {
+            monitor.run(() -> fail(new RejectedException("not_enabled", "a maximum hold time needs feature "
+                    + "level " + MAXIMUM_HOLD_LEVEL + "; upgrade the cluster, or remove atMost")));
+        } else if (request.queues() && !claims.canEnqueue()) {
             if (!core.tasks().tryExecute(() -> send(true))) {
                 monitor.run(() -> fail(Threads.exhausted()));
             }
@@ -101,6 +117,12 @@ final class Claim {
         try {
             if (monitor.get(() -> startSending(worker))) {
                 Optional<Json> response = worker.run(() -> attempt(streams));
+                if (response.isPresent() && response.get().number("outerLease") != 0) {
+                    Deadline limit = request.deadline().orEarlier(core.deadline());
+                    var outer = worker.run(() -> new OuterHold(core, key.lock(), response.get(), limit));
+                    unlessInterrupted(worker, () -> share(outer));
+                    return;
+                }
                 unlessInterrupted(worker, () -> {
                     response.ifPresentOrElse(this::accept, this::resend);
                     check();
@@ -138,7 +160,7 @@ final class Claim {
         try {
             Deadline limit = owner.deadline().atMost(CALL_MILLIS + core.roundTripMillis());
             credential = core.authenticator().token(limit);
-            Json body = request.json(key, sequence);
+            Json body = request.json(key, sequence, owner.nesting(), defersRun);
             String method = request.queues() ? "locks/enqueue" : "locks/acquire";
             return Optional.of(streams ? awaitGrant(body, limit)
                     : new Call(core, Call.Kind.READ, method, body).send(cause, credential, limit));
@@ -148,6 +170,7 @@ final class Claim {
                     throw failure.toRejection();
                 }
                 lease.stopOrdering();
+                defersRun &= isAmbiguous || wasQueued; // An earlier attempt may have deferred the run.
                 return Optional.empty();
             } else if (request.queues() && !streams && failure.isUnsupported()) {
                 claims.fallBack();
@@ -173,8 +196,7 @@ final class Claim {
                 if (event.equals("ended")) {
                     throw Failure.of(data.get("error"), 0);
                 } else if (event.equals("queued")) {
-                    wasQueued = true;
-                    owner.reachedCluster();
+                    markQueued();
                 }
                 if (event.equals("granted") || wasQueued && stream.isCurrent()) {
                     stream.confirm();
@@ -190,13 +212,32 @@ final class Claim {
         owner.reachedCluster();
         if (response.number("token") != 0) {
             grant(response.number("token"));
+            runToken = response.flag("runStarted") ? token : runToken;
         } else {
             state = State.QUEUED;
-            wasQueued = true;
+            markQueued();
             queuedRevision = response.number("revision");
             claims.watch(this, credential);
             applyReport();
         }
+    }
+
+    private void markQueued() {
+        wasQueued = true;
+        owner.joinedQueue();
+    }
+
+    /** Accepts the grant of a nested reader, which leaves no claim under the request's own lease. */
+    private void share(OuterHold outer) {
+        var hold = new Hold(core, request.terms(), owner.nesting(), key, outer);
+        if (!hold.tryStart()) {
+            throw new RejectedException("lease_not_found", "the enclosing hold is about to expire");
+        }
+        stop();
+        lease.endClaim();
+        core.leases().dispose(lease);
+        outer.follow(hold);
+        owner.granted(hold);
     }
 
     private void grant(long grantedToken) {
@@ -240,8 +281,7 @@ final class Claim {
         } else if (status != Verdict.Status.NONE && state == State.GRANTED) {
             resend();
         } else if (status == Verdict.Status.WAITING) {
-            owner.reachedCluster();
-            wasQueued = true;
+            markQueued();
         } else if (status == Verdict.Status.ABSENT) {
             repeat();
         }
@@ -282,19 +322,49 @@ final class Claim {
     }
 
     private void tryHold() {
-        var hold = new Hold(core, key, token, use);
+        var hold = new Hold(core, request.terms(), owner.nesting(), key, token, use);
+        boolean needsRun = defersRun && runToken != token;
         try {
             if (grantExpiry.hasPassed()) {
                 lease.end("its grant could not be confirmed within one TTL");
-            } else if (hold.tryStart()) {
+            } else if (!needsRun && hold.tryStart()) {
                 stop();
                 owner.granted(hold);
             } else {
                 checkAfter(grantExpiry.remainingMillis());
+                if (needsRun && runStart == null && lease.canHold()) {
+                    startRun(token);
+                }
             }
         } catch (ClientClosedException e) {
             fail(e);
         }
+    }
+
+    /** The call counts as a read, because the owner assumes that any grant may have used up the run. */
+    private void startRun(long granted) {
+        var call = new Call(core, Call.Kind.READ, "locks/startRun",
+                Json.object().put("lock", key.lock()).put("token", granted));
+        long millis = Math.min(CALL_MILLIS, lease.ttlMillis() / 2) + core.roundTripMillis();
+        runStart = new CompletableFuture<>();
+        runStart.whenComplete((response, error) -> monitor.run(() -> applyRunStart(granted, error)));
+        Tasks.submit(core.lanes().acquires(), () -> call.run(Deadline.in(millis)), runStart);
+    }
+
+    private void applyRunStart(long granted, Throwable error) {
+        runStart = null;
+        if (state == State.DONE) {
+            return;
+        } else if (error == null) {
+            runToken = granted;
+        } else if (Acquisition.hasCode(error, "lock_held")) {
+            owner.runWasTaken(error);
+        } else if (Acquisition.hasCode(error, "not_holder")) {
+            lease.end("its grant ended before the run started");
+        } else if (!Acquisition.hasCode(error, "unavailable")) {
+            fail(error);
+        }
+        check();
     }
 
     private void fail(Throwable error) {
@@ -310,9 +380,22 @@ final class Claim {
         Hold.cancel(core, key, lease);
     }
 
+    /** Offers the lease to the next request. Requires a definite rejection of this request. */
+    void recycle() {
+        if (lease.isReusable()) {
+            lease.endClaim();
+            core.leases().idle().put(use);
+        } else {
+            cancel();
+        }
+    }
+
     private void stop() {
         state = State.DONE;
         sender.interrupt();
+        if (runStart != null) {
+            runStart.cancel(true);
+        }
         claims.remove(this);
     }
 }

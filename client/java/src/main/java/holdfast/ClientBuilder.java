@@ -176,7 +176,17 @@ public final class ClientBuilder {
         String name = user != null || hasToken ? Objects.requireNonNullElse(user, "") : variable("USER");
         Secret secret = secret(name, hasToken);
         return new Config(parsed, timeout(), discovers() && proxy == null, proxy, tls, name, secret,
-                availabilityListener);
+                availabilityListener, inheritedLeases());
+    }
+
+    /** Returns the leases of enclosing holdfast commands. Like the command, it skips malformed IDs. */
+    private List<Long> inheritedLeases() {
+        if (variable("LEASE").isEmpty()) {
+            return List.of();
+        }
+        return Arrays.stream((variable("LEASE") + "," + variable("OUTER_LEASES")).split("[,\\s]+"))
+                .filter(id -> id.matches("\\p{XDigit}{1,16}")).map(id -> Long.parseUnsignedLong(id, 16))
+                .limit(Nesting.MAX_LEASES).toList();
     }
 
     private String variable(String name) {

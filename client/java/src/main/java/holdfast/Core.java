@@ -26,6 +26,7 @@ final class Core {
     private final ConnectionLimit connections = new ConnectionLimit();
     private final Multiplexer multiplexer = new Multiplexer(this, threads.newPool("holdfast-stream"));
     private final Claims claims = new Claims(this);
+    private final ThreadLocks threadLocks = new ThreadLocks();
     private final Threads.Pool callbacks = threads.newPool("holdfast-callback");
     private final Outage outage;
     private final Members members;
@@ -53,9 +54,10 @@ final class Core {
         outage = new Outage(tasks, config.onAvailabilityChange());
         members = new Members(config, tasks, outage);
         discovery = new Discovery(this, config);
-        transport = new Transport(config.tls(), Route.Pool.CALLS, this::roundTripMillis);
         authenticator = new Authenticator(this, config);
         renewals = new Renewals(this, config, threads.newPool("holdfast-renewal"));
+        transport = new Transport(config.tls(), Route.Pool.CALLS, this::roundTripMillis,
+                renewals::lendsConnectionTo);
         leases = new Leases(this, renewals);
     }
 
@@ -128,6 +130,14 @@ final class Core {
 
     Claims claims() {
         return claims;
+    }
+
+    ThreadLocks threadLocks() {
+        return threadLocks;
+    }
+
+    List<Long> inheritedLeases() {
+        return config.inheritedLeases();
     }
 
     /** Runs a call of the application on its own thread. */

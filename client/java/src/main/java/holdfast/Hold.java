@@ -1,12 +1,16 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** A granted lock and its lease, from the grant to the release. */
+/** A granted lock and its lease, from the grant to the release. Each {@link Lock} is a handle of a hold. */
 final class Hold implements Lease.Holder {
     private static final String NOT_HOLDER = "the token does not hold the lock";
 
@@ -14,10 +18,15 @@ final class Hold implements Lease.Holder {
     private final String name;
     private final long grantedToken;
     private final Claims.Key key;
+    private final LockTerms terms;
+    /** Null for a nested reader, whose lease and token belong to another process. */
     private final LockLeases.Use use;
     private final Lease lease;
     private final CompletableFuture<Void> stopSignal = new CompletableFuture<>();
     private final Runnable signalStop = () -> stopSignal.complete(null);
+    private final AtomicInteger openHandles = new AtomicInteger(1);
+    /** The stop signals of the open handles. */
+    private final Set<CompletableFuture<Void>> handleSignals = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean isLossLogged = new AtomicBoolean();
     private final AtomicBoolean isReleasing = new AtomicBoolean();
     private final CompletableFuture<Void> released = new CompletableFuture<>();
@@ -27,14 +36,29 @@ final class Hold implements Lease.Holder {
     private final AtomicInteger downgrades = new AtomicInteger();
     /** The token after a downgrade, or 0 until a response has reported that token. */
     private volatile long sharedToken;
+    /** Empty after the release, so that hand-over-hand locking does not retain a chain of holds. */
+    private volatile List<Hold> enclosing;
 
-    Hold(Core core, Claims.Key key, long token, LockLeases.Use use) {
+    Hold(Core core, LockTerms terms, Nesting nesting, Claims.Key key, long token, LockLeases.Use use) {
+        this(core, terms, nesting, key, token, use.lease(), use);
+    }
+
+    /** Creates the hold of a nested reader. */
+    Hold(Core core, LockTerms terms, Nesting nesting, Claims.Key key, OuterHold outer) {
+        this(core, terms, nesting, key, outer.token(), outer.lease(), null);
+    }
+
+    private Hold(Core core, LockTerms terms, Nesting nesting, Claims.Key key, long token, Lease lease,
+            LockLeases.Use use) {
         this.core = core;
+        this.terms = terms;
+        this.lease = lease;
         this.key = key;
         this.use = use;
         grantedToken = token;
         name = key.lock();
-        lease = use.lease();
+        enclosing = nesting.holds();
+        stopSignal.thenRun(() -> handleSignals.forEach(signal -> signal.complete(null)));
     }
 
     /** Removes a claim. A revocation alone would start the lock delay and keep the minimum hold time. */
@@ -50,7 +74,45 @@ final class Hold implements Lease.Holder {
             return false;
         }
         core.addLock(signalStop);
+        if (terms.atMostMillis() != 0) {
+            lease.limitHold(core.clock().now(), terms.atMostMillis());
+            core.renewals().rescanWithin(terms.atMostMillis());
+        }
         return true;
+    }
+
+    /** Counts a further handle. Returns false if the last handle has been closed. */
+    boolean tryReenter(LockTerms requested) {
+        requested.requireCoveredBy(downgrades.get() > 0 ? terms.downgraded() : terms);
+        if (!isSafe() || stopSignal.isDone()) {
+            throw isSafe() ? new ClientClosedException("client") : loss();
+        }
+        return openHandles.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
+    }
+
+    /** Returns the stop signal of a new handle. */
+    CompletableFuture<Void> newHandleSignal() {
+        var signal = new CompletableFuture<Void>();
+        handleSignals.add(signal);
+        if (stopSignal.isDone()) {
+            signal.complete(null);
+        }
+        return signal;
+    }
+
+    /**
+     * Closes a handle. Returns true for the last handle, whose caller must release the lock.
+     *
+     * @throws LockLostException if other handles remain, and the lock was lost
+     */
+    boolean leave(CompletableFuture<Void> handleSignal) {
+        boolean wasSafe = lease.isSafe();
+        handleSignals.remove(handleSignal);
+        boolean isLast = openHandles.decrementAndGet() == 0;
+        if (!isLast && !wasSafe) {
+            throw new LockLostException(name, lease.endCause());
+        }
+        return isLast;
     }
 
     @Override
@@ -73,8 +135,23 @@ final class Hold implements Lease.Holder {
         }
     }
 
-    String name() {
-        return name;
+    LockTerms terms() {
+        return terms;
+    }
+
+    long leaseId() {
+        return lease.id();
+    }
+
+    /** Returns this hold, followed by the holds that enclosed its request. */
+    List<Hold> withEnclosing() {
+        List<Hold> holds = new ArrayList<>(enclosing);
+        holds.add(0, this);
+        return holds;
+    }
+
+    private boolean isNestedReader() {
+        return use == null;
     }
 
     long token() {
@@ -91,8 +168,17 @@ final class Hold implements Lease.Holder {
 
     void downgrade(Deadline deadline) throws InterruptedException {
         Tasks.checkInterruption();
-        downgrades.incrementAndGet(); // A concurrent release either sees the count or prevents the call.
+        if (isNestedReader()) {
+            use(() -> null); // The reader is already shared, and must not change the outer hold.
+            return;
+        }
+        // A concurrent release either sees the count or prevents the call.
+        boolean wasExclusive = downgrades.getAndIncrement() == 0 && terms.mode().isEmpty();
         try {
+            if (wasExclusive && openHandles.get() > 1) {
+                throw new RejectedException("invalid_argument", "lock \"" + name + "\" was re-entered, and "
+                        + "other work may still write; close its other handles before the downgrade");
+            }
             sharedToken = use(() -> downgradeCall().run(deadline)).number("token");
         } catch (RejectedException e) {
             downgrades.decrementAndGet();
@@ -118,6 +204,10 @@ final class Hold implements Lease.Holder {
 
     CompletableFuture<Void> released() {
         return released;
+    }
+
+    boolean isReleasing() {
+        return isReleasing.get();
     }
 
     boolean isSafe() {
@@ -161,14 +251,22 @@ final class Hold implements Lease.Holder {
 
     private LockLostException failRelease() {
         lease.end(NOT_HOLDER);
-        core.leases().dispose(lease);
+        if (!isNestedReader()) {
+            core.leases().dispose(lease);
+        }
         return new LockLostException(name, lease.endCause());
     }
 
     /** Undoes a grant that the application never received. */
     void abandon() {
-        cancel(core, key, lease);
+        if (isNestedReader()) {
+            lease.endClaim();
+            lease.end("it was cancelled");
+        } else {
+            cancel(core, key, lease);
+        }
         core.removeLock(signalStop);
+        released.complete(null);
     }
 
     /** Only the first release can fail. Later releases wait for the first. */
@@ -200,6 +298,7 @@ final class Hold implements Lease.Holder {
     /** Returns the job that releases the lock. */
     private Runnable endWork() {
         boolean wasSafe = lease.endClaim();
+        enclosing = List.of();
         Deadline deadline = core.deadline();
         Reason reason = failure.get();
         return () -> {
@@ -218,6 +317,9 @@ final class Hold implements Lease.Holder {
     private void release(boolean wasSafe, Reason reason, Deadline deadline) {
         if (!wasSafe) {
             throw failRelease();
+        } else if (isNestedReader()) {
+            lease.end("it was released");
+            return;
         }
         Json request = identity();
         var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request).withReason(lease, reason);

@@ -21,7 +21,6 @@ import java.util.function.Supplier;
  */
 public final class HoldfastClient extends KeyCalls implements AutoCloseable {
     private final AsyncClient async;
-    /** The futures of blocking calls have no dependent stages, so any thread can complete them. */
     private final AsyncClient direct;
 
     HoldfastClient(Core core) {
@@ -31,8 +30,8 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
     /** Creates a view of the client whose calls use the supplied deadline. */
     HoldfastClient(Core core, Supplier<Deadline> deadlines) {
         super(core, deadlines);
-        async = new AsyncClient(core, core.lanes().completions());
-        direct = new AsyncClient(core, Runnable::run);
+        async = new AsyncClient(core, false);
+        direct = new AsyncClient(core, true);
     }
 
     /**
@@ -62,14 +61,14 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
     }
 
     /**
-     * Waits for a lock. Each request has its own lease, so requests exclude each other even in one thread.
+     * Waits for a lock. Requests exclude each other even in one thread, unless they are reentrant.
      * A waiting request keeps its place through outages, and an interruption removes it from the queue.
      *
      * @throws RejectedException with {@code wait_timed_out}, or {@code unavailable} if no member is reachable
-     *     at the start
+     *     at the start and {@link LockOptions#outlastOutages} is not set
      */
     public Lock lock(String name, LockOptions options) throws InterruptedException {
-        return await(() -> direct.lock(name, options));
+        return attach(await(() -> direct.lock(name, options)));
     }
 
     /** Acquires an exclusive lock with the default options if the lock is free. */
@@ -84,7 +83,7 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
      * @throws RejectedException with {@code unavailable} if no member responds in time
      */
     public Optional<Lock> tryLock(String name, LockOptions options) throws InterruptedException {
-        return await(() -> direct.tryLock(name, options));
+        return await(() -> direct.tryLock(name, options)).map(HoldfastClient::attach);
     }
 
     /** Runs a job at most once, with the default options. */
@@ -102,6 +101,12 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
      * @throws E if the job fails
      */
     public <E extends Exception> RunOutcome runOnce(String name, String run, LockOptions options,
+            Work<Lock, E> job) throws E, InterruptedException {
+        return runOnceWithResult(name, run, options, job).outcome();
+    }
+
+    /** Like {@link #runOnce(String, String, LockOptions, Work)}, but also reports a loss of the lock. */
+    public <E extends Exception> RunResult runOnceWithResult(String name, String run, LockOptions options,
             Work<Lock, E> job) throws E, InterruptedException {
         return new LockRecipes(core, this)
                 .runOnce(name, options.once(run), job, Thread.currentThread()::isInterrupted);
@@ -141,7 +146,7 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
      * @param value what observers see, such as the leader's address
      */
     public Leadership campaign(String name, String value, LockOptions options) throws InterruptedException {
-        return await(() -> direct.campaign(name, value, options));
+        return attach(await(() -> direct.campaign(name, value, options)));
     }
 
     /** Returns the current leader of an election. */
@@ -184,6 +189,11 @@ public final class HoldfastClient extends KeyCalls implements AutoCloseable {
     @Override
     public void close() {
         core.close();
+    }
+
+    private static <L extends Lock> L attach(L lock) {
+        lock.attachToThread();
+        return lock;
     }
 
     private static <T> T await(Supplier<CompletableFuture<T>> call) throws InterruptedException {

@@ -9,8 +9,8 @@ public final class Leadership extends Lock {
     private final CompletableFuture<Void> askedToResign = new CompletableFuture<>();
     private final AtomicBoolean isWatching = new AtomicBoolean();
 
-    Leadership(Hold hold) {
-        super(hold);
+    Leadership(Hold hold, String name) {
+        super(hold, name);
     }
 
     /**

@@ -9,12 +9,15 @@ import java.util.function.BooleanSupplier;
  * cannot make a grant look safe without its verdict being applied too.
  *
  * <pre>
- * no claim --startClaim--> waiting --tryHold--> holding --endClaim--> no claim
+ * no claim --startClaim--> waiting --tryHold--> holding --endClaim--> no claim --markIdle--> idle
+ *                           ^---------------------------startClaim----------------------------'
  * </pre>
  */
 final class Lease {
     /** From this feature level, the cluster accepts sequence numbers and reasons, and judges claims. */
     private static final long ORDERING_LEVEL = 12;
+    /** From this feature level, the cluster judges finished claims. */
+    private static final long SPARE_LEVEL = 13;
 
     /**
      * The part of a response that concerns one lease.
@@ -37,6 +40,16 @@ final class Lease {
         void signalLoss();
     }
 
+    private record HoldLimit(Timestamp start, long millis) {
+        long remainingMillis() {
+            return millis - start.elapsedMillis();
+        }
+
+        String cause() {
+            return "it has reached its maximum hold time of " + millis + " ms";
+        }
+    }
+
     private final long id;
     private final long ttlMillis;
     private final Monitor monitor = new Monitor();
@@ -52,8 +65,13 @@ final class Lease {
     private long claimSequence;
     /** 0 without a claim. */
     private long attempt;
+    private long lastAttempt;
+    /** What the renewals of an idle lease state. Null unless the lease is idle. */
+    private Belief idleBelief;
     /** Null unless the claim is holding. */
     private Holder holder;
+    /** Null unless the claim is holding and has a maximum hold time. */
+    private HoldLimit holdLimit;
     /** The verdict that the waiting claim has not taken yet. */
     private Verdict verdict = Verdict.NONE;
     private Runnable observer = () -> { };
@@ -76,8 +94,16 @@ final class Lease {
     // Safety
 
     /** The margin of 10% covers the difference between the clock rates of the client and the leader. */
+    static long safePart(long millis) {
+        return millis * 9 / 10;
+    }
+
     long safeMillis() {
-        return monitor.get(() -> ttlMillis * 9 / 10 - last.sent().elapsedMillis());
+        return monitor.get(() -> Math.min(safePart(ttlMillis) - last.sent().elapsedMillis(), holdMillis()));
+    }
+
+    private long holdMillis() {
+        return holdLimit == null ? Long.MAX_VALUE : holdLimit.remainingMillis();
     }
 
     boolean isSafe() {
@@ -89,8 +115,11 @@ final class Lease {
         monitor.enter();
         try (monitor) {
             if (endCause == null && holder != null && safeMillis() <= 0) {
-                revocationReason = Reason.LOST_CONTACT;
-                end("its lease was not renewed in time");
+                boolean isOverdue = holdMillis() <= 0;
+                revocationReason = isOverdue ? null : Reason.LOST_CONTACT;
+                end(isOverdue ? holdLimit.cause() : "its lease was not renewed in time");
+            } else if (endCause == null && canBeSpare() && (level < SPARE_LEVEL || safeMillis() <= 0)) {
+                end("its idle lease could not be renewed");
             }
             return endCause != null;
         }
@@ -137,12 +166,12 @@ final class Lease {
     long retryMillis(int earlierFailures) {
         long shortest = Math.max(5, Math.min(ttlMillis / 20, 250));
         long grown = Math.min(shortest << Math.min(earlierFailures, 32), ttlMillis / 6);
-        return monitor.get(() -> holder != null) ? shortest : Math.max(shortest, grown);
+        return isHolding() ? shortest : Math.max(shortest, grown);
     }
 
     /** Returns the lease's entry for a renewal that is sent now. */
     Belief belief() {
-        return monitor.get(() -> !isOrdered() ? Belief.NO_CLAIM
+        return monitor.get(() -> idleBelief != null ? idleBelief : !isOrdered() ? Belief.NO_CLAIM
                 : holder != null ? holder.belief() : new Belief(attempt, 0, false));
     }
 
@@ -152,10 +181,10 @@ final class Lease {
             boolean isCurrent = stated.equals(belief());
             if (renewal.verdict().status() == Verdict.Status.LOST) {
                 if (isCurrent) {
-                    end("the cluster did not confirm its grant");
+                    endByCluster("the cluster did not confirm its grant");
                 }
             } else if (!renewal.isExtended()) {
-                end("its lease has expired or was revoked");
+                endByCluster("its lease has expired or was revoked");
             } else if (renewal.sent().isAfter(last.sent()) && !hasEnded()) {
                 last = renewal;
                 level = renewal.level();
@@ -163,6 +192,11 @@ final class Lease {
                 observer.run();
             }
         });
+    }
+
+    /** The cluster counts the maximum hold time from the grant, so it reaches the limit first. */
+    private void endByCluster(String cause) {
+        end(holdMillis() < ttlMillis / 3 ? cause + ", probably because " + holdLimit.cause() : cause);
     }
 
     Renewal lastRenewal() {
@@ -189,6 +223,10 @@ final class Lease {
     /** Returns whether the lease's requests can carry sequence numbers, claims and reasons. */
     boolean isOrdered() {
         return monitor.get(() -> level >= ORDERING_LEVEL);
+    }
+
+    long level() {
+        return monitor.get(() -> level);
     }
 
     long nextSequence() {
@@ -219,6 +257,9 @@ final class Lease {
     void startClaim(long claimAttempt, Runnable onChange) {
         monitor.run(() -> {
             attempt = claimAttempt;
+            lastAttempt = claimAttempt;
+            idleBelief = null;
+            verdict = Verdict.NONE;
             claimSequence = isOrdered() || sequence > 1 ? sequence : 0;
             observer = onChange;
         });
@@ -233,6 +274,20 @@ final class Lease {
         return monitor.get(() -> claimSequence != 0 && isOrdered() && !hasEnded());
     }
 
+    /** Records that the cluster has confirmed the end of the claim. */
+    void markIdle() {
+        monitor.run(() -> idleBelief = level >= SPARE_LEVEL ? Belief.finished(lastAttempt) : Belief.NO_CLAIM);
+    }
+
+    boolean isIdle() {
+        return monitor.get(() -> idleBelief != null);
+    }
+
+    /** Returns whether the lease is idle, and no renewal can extend a claim that a restore has revived. */
+    boolean canBeSpare() {
+        return monitor.get(() -> idleBelief != null && idleBelief.isFinished());
+    }
+
     Verdict takeVerdict() {
         monitor.enter();
         try (monitor) {
@@ -242,18 +297,32 @@ final class Lease {
         }
     }
 
-    /** Marks the start of the work, unless too little safe time remains or a verdict is pending. */
+    /** Returns false if too little safe time remains for the work, or if a verdict is pending. */
+    boolean canHold() {
+        return monitor.get(() -> endCause == null && safeMillis() > ttlMillis / 3
+                && verdict.status() == Verdict.Status.NONE);
+    }
+
+    /** Marks the start of the work if {@link #canHold} is true. */
     boolean tryHold(Holder lock) {
         monitor.enter();
         try (monitor) {
-            boolean canStart = endCause == null && safeMillis() > ttlMillis / 3
-                    && verdict.status() == Verdict.Status.NONE;
+            boolean canStart = canHold();
             if (canStart) {
                 holder = lock;
                 observer = () -> { };
             }
             return canStart;
         }
+    }
+
+    boolean isHolding() {
+        return monitor.get(() -> holder != null);
+    }
+
+    /** Ends the lease if its claim is still holding after this time. */
+    void limitHold(Timestamp start, long millis) {
+        monitor.run(() -> holdLimit = new HoldLimit(start, millis));
     }
 
     /** Marks the end of the wait or of the work, and returns whether the lease was safe throughout. */
@@ -263,6 +332,7 @@ final class Lease {
             boolean wasSafe = !hasEnded();
             attempt = 0;
             holder = null;
+            holdLimit = null;
             verdict = Verdict.NONE;
             observer = () -> { };
             return wasSafe;

@@ -95,6 +95,14 @@ final class Leases {
         revoke(revocation, Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis())), before);
     }
 
+    /** Like {@link #dispose}, for an idle lease. If the revocation fails, the lease expires unnoticed. */
+    CompletableFuture<?> disposeQuietly(Lease lease) {
+        lease.end("it was idle");
+        Deadline expiry = Deadline.in(cleanupMillis());
+        return core.background(core.lanes().cleanups(),
+                () -> revocation(lease.id()).quietly().run(core.connections().extend(expiry)));
+    }
+
     /** Revokes a lease in the background. The lease holds nothing, so the attempts end after one timeout. */
     void revokeUnused(long id) {
         revoke(revocation(id), Deadline.in(cleanupMillis()));

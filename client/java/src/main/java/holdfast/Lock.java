@@ -3,21 +3,32 @@ package holdfast;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A held distributed lock, which any thread can use and release. The lock is not reentrant.
+ * A held distributed lock, which any thread can use and release. A second request for the same lock waits,
+ * unless it is {@link LockOptions#reentrant}.
  *
  * <p>A process can pause at any time, even directly after {@link #isSafe}. To prevent late writes, use
  * {@link #transact}, or pass the {@link #token} to the protected resource.
  */
 public class Lock implements AutoCloseable {
     private final Hold hold;
+    private final String name;
+    private final CompletableFuture<Void> stopSignal;
+    private final Monitor monitor = new Monitor();
+    private volatile Runnable detachFromThread = () -> { };
 
-    Lock(Hold hold) {
+    // Written under the monitor.
+    private volatile boolean isClosed;
+    private boolean wasLastHandle;
+
+    Lock(Hold hold, String name) {
         this.hold = hold;
+        this.name = name;
+        stopSignal = hold.newHandleSignal();
     }
 
     /** Returns the name of the lock. */
     public final String name() {
-        return hold.name();
+        return name;
     }
 
     /** Returns the fencing token, which is higher than that of every earlier grant. */
@@ -31,7 +42,7 @@ public class Lock implements AutoCloseable {
      * result is false, it stays false.
      */
     public final boolean isSafe() {
-        return hold.isSafe();
+        return !isClosed && hold.isSafe();
     }
 
     /**
@@ -42,7 +53,7 @@ public class Lock implements AutoCloseable {
      * work's {@code Future} to interrupting a thread that may have moved on to other work.
      */
     public final void onLost(Runnable callback) {
-        hold.core().callBack(hold.stopSignal(), callback);
+        hold.core().callBack(stopSignal, callback);
     }
 
     /**
@@ -56,7 +67,7 @@ public class Lock implements AutoCloseable {
 
     private Transaction.Result transact(Transaction transaction, Deadline deadline)
             throws InterruptedException {
-        long token = hold.settledToken(deadline);
+        long token = openHold().settledToken(deadline);
         Transaction fenced = Transaction.when(Compare.holds(name(), token)).then(Step.nested(transaction));
         Json outcome = hold.use(() -> new Keys(hold.core(), deadline).transact(fenced));
         if (!outcome.flag("succeeded")) {
@@ -80,16 +91,17 @@ public class Lock implements AutoCloseable {
      * first. After an unknown outcome, treat the lock as shared. The call is idempotent.
      *
      * @throws LockLostException if the lock is not held
-     * @throws RejectedException with {@code invalid_argument} for a semaphore or an election
+     * @throws RejectedException with {@code invalid_argument} for a semaphore, an election, or a lock with
+     *     several open handles
      */
     public final void downgrade() throws InterruptedException {
-        hold.downgrade(hold.core().deadline());
+        openHold().downgrade(hold.core().deadline());
     }
 
     /** The asynchronous variant of {@link #downgrade}. */
     public final CompletableFuture<Void> downgradeAsync() {
         Deadline deadline = hold.core().deadline();
-        return hold.core().lanes().call((Tasks.Action) () -> hold.downgrade(deadline), unused -> { });
+        return hold.core().lanes().call((Tasks.Action) () -> openHold().downgrade(deadline), unused -> { });
     }
 
     /**
@@ -106,18 +118,36 @@ public class Lock implements AutoCloseable {
      * Releases the lock. Stop the work first. This method also works in an interrupted thread and after the
      * client was closed. If no member is reachable, the method fails after the client's timeout, and the
      * release continues in the background. The lock is free after its TTL at the latest. Further calls have
-     * no effect.
+     * no effect. A re-entered lock is released when its last handle is closed.
      *
      * @throws LockLostException if the lock was lost, so the work may have overlapped with another holder
      */
     @Override
     public final void close() {
-        hold.release();
+        if (leave()) {
+            hold.release();
+        }
     }
 
     /** The asynchronous variant of {@link #close}. Cancelling the future does not stop the release. */
     public final CompletableFuture<Void> closeAsync() {
-        return hold.releaseAsync();
+        try {
+            return leave() ? hold.releaseAsync() : CompletableFuture.completedFuture(null);
+        } catch (LockLostException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    /** Closes this handle, and returns whether it was the last handle of the hold. */
+    private boolean leave() {
+        return monitor.get(() -> {
+            if (!isClosed) {
+                isClosed = true;
+                detachFromThread.run();
+                wasLastHandle = hold.leave(stopSignal);
+            }
+            return wasLastHandle;
+        });
     }
 
     @Override
@@ -128,6 +158,26 @@ public class Lock implements AutoCloseable {
     /** Returns whether the lock was lost or the client was closed. */
     boolean mustStop() {
         return !isSafe() || hold.stopSignal().isDone();
+    }
+
+    /** Makes the lock enclose the blocking requests of the current thread until the lock is closed. */
+    final void attachToThread() {
+        detachFromThread = hold.core().threadLocks().add(this);
+    }
+
+    /** Counts a further handle of the hold, and returns the hold. */
+    final Hold reenter(LockTerms requested) {
+        if (!openHold().tryReenter(requested)) {
+            throw new LockLostException(name);
+        }
+        return hold;
+    }
+
+    private Hold openHold() {
+        if (isClosed) {
+            throw new LockLostException(name);
+        }
+        return hold;
     }
 
     final Hold hold() {

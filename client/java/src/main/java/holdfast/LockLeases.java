@@ -3,12 +3,28 @@ package holdfast;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 
-/** Supplies the leases of lock requests. Reusing the lease of a released lock saves two of four writes. */
+/**
+ * Supplies the leases of lock requests. Reusing the lease of a finished claim saves two of four writes. An
+ * idle lease stays for a second. The newest one of each TTL is a spare, which stays for minutes.
+ */
 final class LockLeases {
     private static final long IDLE_MILLIS = 1000;
+    private static final long SPARE_TTLS = 30;
+    private static final long MAX_SPARE_MILLIS = 300_000;
+    private static final int MAX_SPARES = 4;
+    /** A sweep visits every idle lease. */
+    private static final long MIN_SWEEP_MILLIS = 100;
+    /** How long the revocation of a spare can delay closing the client. */
+    private static final long CLOSE_MILLIS = 250;
 
     /** Only requests with the same TTL and credentials can use the same lease. */
     record Kind(long ttlMillis, int credentials) {
@@ -25,14 +41,23 @@ final class LockLeases {
         }
     }
 
-    private record Idle(Lease lease, Deadline expiry) {
+    private record Idle(Lease lease, Kind kind, Timestamp since) {
+        long remainingMillis(boolean isSpare) {
+            long limit = isSpare ? Math.min(SPARE_TTLS * lease.ttlMillis(), MAX_SPARE_MILLIS) : IDLE_MILLIS;
+            return limit - since.elapsedMillis();
+        }
     }
 
     private final Core core;
     private final Monitor monitor = new Monitor();
+    private final Set<CompletableFuture<?>> quietRevocations = ConcurrentHashMap.newKeySet();
 
-    // Guarded by the monitor. Each queue starts with its newest lease, and has one pending call of expire.
-    private final Map<Kind, Deque<Idle>> idle = new HashMap<>();
+    // Guarded by the monitor.
+    /** Starts with the newest lease. */
+    private final Deque<Idle> idle = new ArrayDeque<>();
+    /** Counts the pending requests that name a lease as an enclosing hold. */
+    private final Map<Long, Integer> pins = new HashMap<>();
+    private boolean isSweepScheduled;
     private boolean isClosed;
 
     LockLeases(Core core) {
@@ -42,55 +67,90 @@ final class LockLeases {
     Optional<Use> take(Kind kind) {
         monitor.enter();
         try (monitor) {
-            for (Deque<Idle> queue = idle.get(kind); queue != null && !queue.isEmpty();) {
-                Lease lease = queue.pop().lease();
-                if (lease.isReusable() && lease.safeMillis() > lease.ttlMillis() / 2) {
+            for (Iterator<Idle> entries = idle.iterator(); entries.hasNext();) {
+                Idle entry = entries.next();
+                Lease lease = entry.lease();
+                if (entry.kind().equals(kind) && !pins.containsKey(lease.id()) && lease.isReusable()
+                        && lease.safeMillis() > lease.ttlMillis() / 2) {
+                    entries.remove();
                     return Optional.of(Use.next(lease, kind));
                 }
-                core.leases().dispose(lease);
             }
             return Optional.empty();
         }
     }
 
-    /** Requires a confirmed release. */
+    /** Requires the cluster's confirmation that the lease has no claim. */
     void put(Use use) {
         monitor.run(() -> {
             if (isClosed || !use.lease().isReusable() || use.number() == Integer.MAX_VALUE) {
                 core.leases().dispose(use.lease());
                 return;
             }
-            idle.computeIfAbsent(use.kind(), kind -> {
-                expireAfter(IDLE_MILLIS, kind);
-                return new ArrayDeque<>();
-            }).push(new Idle(use.lease(), Deadline.in(IDLE_MILLIS)));
+            use.lease().markIdle();
+            idle.push(new Idle(use.lease(), use.kind(), core.clock().now()));
+            sweepAfter(IDLE_MILLIS);
         });
+    }
+
+    /** Prevents the reuse of leases, whose next lock would appear to enclose the pending request. */
+    void pin(List<Long> leases) {
+        monitor.run(() -> leases.forEach(id -> pins.merge(id, 1, Integer::sum)));
+    }
+
+    void unpin(List<Long> leases) {
+        monitor.run(() -> leases.forEach(
+                id -> pins.computeIfPresent(id, (unused, count) -> count == 1 ? null : count - 1)));
     }
 
     void close() {
+        monitor.run(() -> isClosed = true);
+        sweep();
+        if (!quietRevocations.isEmpty()) {
+            core.tasks().schedule(CLOSE_MILLIS, () -> quietRevocations.forEach(job -> job.cancel(true)));
+        }
+    }
+
+    /** Revokes the idle leases that have ended or whose time has passed. */
+    void sweep() {
         monitor.run(() -> {
-            isClosed = true;
-            idle.values().forEach(this::prune);
+            Set<Long> spareTtls = new HashSet<>();
+            long nextMillis = IDLE_MILLIS;
+            for (int count = idle.size(); count > 0; count--) {
+                Idle entry = idle.pop();
+                Lease lease = entry.lease();
+                boolean isSpare = lease.canBeSpare() && spareTtls.size() < MAX_SPARES
+                        && spareTtls.add(lease.ttlMillis());
+                long remaining = isClosed || lease.hasEnded() ? 0 : entry.remainingMillis(isSpare);
+                if (remaining > 0) {
+                    idle.addLast(entry);
+                    nextMillis = Math.min(nextMillis, remaining);
+                } else if (isSpare || entry.remainingMillis(false) <= 0) {
+                    revokeQuietly(lease);
+                } else {
+                    core.leases().dispose(lease);
+                }
+            }
+            sweepAfter(Math.max(nextMillis, MIN_SWEEP_MILLIS));
         });
     }
 
-    private void expireAfter(long millis, Kind kind) {
-        core.tasks().schedule(millis, () -> monitor.run(() -> expire(kind)));
-    }
-
-    private void expire(Kind kind) {
-        Deque<Idle> queue = idle.get(kind);
-        prune(queue);
-        if (queue.isEmpty()) {
-            idle.remove(kind);
-        } else {
-            expireAfter(queue.getLast().expiry().remainingMillis(), kind);
+    private void sweepAfter(long millis) {
+        if (!isSweepScheduled && !idle.isEmpty()) {
+            isSweepScheduled = true;
+            core.tasks().schedule(millis, () -> {
+                monitor.run(() -> isSweepScheduled = false);
+                sweep();
+                if (monitor.get(() -> !idle.isEmpty())) {
+                    core.members().reserveRenewalConnection(); // The next lock request borrows it.
+                }
+            });
         }
     }
 
-    private void prune(Deque<Idle> queue) {
-        while (!queue.isEmpty() && (isClosed || queue.getLast().expiry().hasPassed())) {
-            core.leases().dispose(queue.removeLast().lease());
-        }
+    private void revokeQuietly(Lease lease) {
+        CompletableFuture<?> job = core.leases().disposeQuietly(lease);
+        quietRevocations.add(job);
+        job.whenComplete((none, error) -> quietRevocations.remove(job));
     }
 }

@@ -1,22 +1,30 @@
 package holdfast;
 
 import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** The immutable options of a lock request. Each method returns a changed copy. See docs/guides/locks.md. */
 public final class LockOptions {
     private static final long NO_LIMIT = -1;
-    private static final LockOptions DEFAULTS =
-            new LockOptions(Leases.DEFAULT_TTL_MILLIS, NO_LIMIT, Json.object());
+    private static final LockOptions DEFAULTS = new LockOptions(Leases.DEFAULT_TTL_MILLIS, NO_LIMIT,
+            Json.object(), new Local(null, false, false));
+
+    /** The options that the client applies itself. The outer lock can be null. */
+    private record Local(Lock outer, boolean isReentrant, boolean outlastsOutages) {
+    }
 
     private final long ttlMillis;
     private final long waitMillis;
     private final Json fields;
+    private final Local local;
 
-    private LockOptions(long ttlMillis, long waitMillis, Json fields) {
+    private LockOptions(long ttlMillis, long waitMillis, Json fields, Local local) {
         this.ttlMillis = ttlMillis;
         this.waitMillis = waitMillis;
         this.fields = fields;
+        this.local = local;
     }
 
     /** Returns the options of an exclusive lock with a TTL of 10 s and an unlimited wait. */
@@ -26,7 +34,8 @@ public final class LockOptions {
 
     /** Sets how long the lock outlives a holder that has crashed. The client renews the lease. */
     public LockOptions ttl(Duration ttl) {
-        return new LockOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), waitMillis, fields);
+        return new LockOptions(Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS), waitMillis, fields,
+                local);
     }
 
     /**
@@ -34,7 +43,7 @@ public final class LockOptions {
      * {@code wait_timed_out}, and {@code tryLock} returns an empty result if the lock is busy.
      */
     public LockOptions maxWait(Duration limit) {
-        return new LockOptions(ttlMillis, Arguments.millis("the wait limit", limit, 0), fields);
+        return new LockOptions(ttlMillis, Arguments.millis("the wait limit", limit, 0), fields, local);
     }
 
     /** Requests a read lock, which any number of clients can hold together. */
@@ -80,13 +89,61 @@ public final class LockOptions {
         return with("atLeastMs", Arguments.millis("the minimum hold time", hold, 0));
     }
 
+    /**
+     * Limits the hold time, so that stuck work cannot keep the lock forever. After that time, the lock counts
+     * as lost, and becomes free when it is closed or its lease expires. The option needs feature level 13,
+     * and elections do not support it.
+     */
+    public LockOptions atMost(Duration hold) {
+        return with("atMostMs", Arguments.millis("the maximum hold time", hold, 1));
+    }
+
+    /** Lets a waiting request retry until its wait limit even if no member is reachable at the start. */
+    public LockOptions outlastOutages() {
+        return with(new Local(local.outer(), local.isReentrant(), true));
+    }
+
+    /**
+     * Declares that the request belongs to the work of a held lock of the same client. The request then
+     * overtakes the waiters that the outer lock blocks, which prevents a deadlock. Use this option with
+     * futures or on another thread. A blocking call finds the locks of its own thread automatically.
+     */
+    public LockOptions inside(Lock outer) {
+        Objects.requireNonNull(outer, "outer");
+        return with(new Local(outer, local.isReentrant(), local.outlastsOutages()));
+    }
+
+    /**
+     * Re-enters the lock if it was passed to {@link #inside}, or if the same thread has acquired it and both
+     * calls are blocking. The result is another {@link Lock} with the same token, and the last
+     * {@link Lock#close} releases the lock. Re-entering throws {@link LockLostException} if the lock was
+     * lost, and {@link IllegalArgumentException} if the request needs more than the hold provides.
+     */
+    public LockOptions reentrant() {
+        return with(new Local(local.outer(), true, local.outlastsOutages()));
+    }
+
     /** Sets the label that {@code holdfast locks} shows. The default is HOST:PID. */
     public LockOptions owner(String label) {
         return with("owner", Arguments.name("the owner", label));
     }
 
     LockOptions candidate(String value) {
-        return mode("candidate").with("value", Arguments.text("the value", value));
+        Arguments.require(!isReentrant() && !fields.has("atMostMs"),
+                "an election supports neither reentrant nor atMost; remove these options");
+        return mode("candidate").with("value", Arguments.text("the value", value)).outlastOutages();
+    }
+
+    Optional<Lock> outer() {
+        return Optional.ofNullable(local.outer());
+    }
+
+    boolean isReentrant() {
+        return local.isReentrant();
+    }
+
+    boolean outlastsOutages() {
+        return local.outlastsOutages();
     }
 
     long ttlMillis() {
@@ -113,6 +170,10 @@ public final class LockOptions {
     }
 
     private LockOptions with(String field, Object value) {
-        return new LockOptions(ttlMillis, waitMillis, fields().put(field, value));
+        return new LockOptions(ttlMillis, waitMillis, fields().put(field, value), local);
+    }
+
+    private LockOptions with(Local changed) {
+        return new LockOptions(ttlMillis, waitMillis, fields, changed);
     }
 }

@@ -23,7 +23,7 @@ final class LockRecipes {
         this.client = client;
     }
 
-    <E extends Exception> RunOutcome runOnce(String name, LockOptions options, Work<Lock, E> job,
+    <E extends Exception> RunResult runOnce(String name, LockOptions options, Work<Lock, E> job,
             BooleanSupplier isCancelled) throws E, InterruptedException {
         Objects.requireNonNull(job, "job");
         Lock lock;
@@ -31,24 +31,25 @@ final class LockRecipes {
             lock = client.lock(name, options);
         } catch (UnknownOutcomeException e) {
             Core.LOG.log(Level.WARNING, e.getMessage());
-            return RunOutcome.UNKNOWN;
+            return new RunResult(RunOutcome.UNKNOWN, false);
         } catch (RejectedException e) {
             if (e.is("lock_held")) {
-                return RunOutcome.CLAIMED_ELSEWHERE;
+                return new RunResult(RunOutcome.CLAIMED_ELSEWHERE, false);
             }
             throw e;
         }
+        boolean wasLost;
         try {
             job.run(lock);
-            return RunOutcome.RAN;
         } catch (Exception | Error e) {
             if (!isCancelled.getAsBoolean()) {
                 recordUnlessStopped(lock, e);
             }
             throw e;
         } finally {
-            release(lock);
+            wasLost = release(lock);
         }
+        return new RunResult(RunOutcome.RAN, wasLost);
     }
 
     <E extends Exception> void lead(String name, String value, LockOptions options, Work<Leadership, E> work)
@@ -150,12 +151,15 @@ final class LockRecipes {
         return Tasks.join(ended);
     }
 
-    private static Throwable errorOf(Work<Leadership, ?> work, Leadership leadership) {
+    private Throwable errorOf(Work<Leadership, ?> work, Leadership leadership) {
+        Runnable detach = core.threadLocks().add(leadership);
         try {
             work.run(leadership);
             return null;
         } catch (Exception | Error e) {
             return e;
+        } finally {
+            detach.run();
         }
     }
 
@@ -181,12 +185,17 @@ final class LockRecipes {
         }
     }
 
-    /** A failure must not replace the work's result. The client logs losses and outages elsewhere. */
-    private static void release(Lock lock) {
+    /**
+     * Returns whether the lock was lost. A failure must not replace the work's result. The client logs losses
+     * and outages elsewhere.
+     */
+    private static boolean release(Lock lock) {
         try {
             lock.close();
+            return false;
         } catch (HoldfastException e) {
             Core.LOG.log(Level.DEBUG, "cannot release " + lock + ": " + e.getMessage());
+            return e instanceof LockLostException;
         }
     }
 }

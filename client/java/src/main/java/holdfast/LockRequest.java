@@ -12,8 +12,8 @@ import java.util.stream.Stream;
  * @param isTry whether the caller needs to distinguish a busy lock, which is lock_held, from an outage
  * @param deadline limits all steps of the request
  */
-record LockRequest(String name, LockOptions options, boolean isTry, boolean queues, Deadline waitLimit,
-        Deadline deadline) {
+record LockRequest(String name, LockOptions options, LockTerms terms, boolean isTry, boolean queues,
+        Deadline waitLimit, Deadline deadline) {
     private static final String OWNER = hostName() + ":" + ProcessHandle.current().pid();
     /** The cluster's clock can lag during an election, so a bounded wait also ends locally. */
     private static final long GRACE_MILLIS = 500;
@@ -27,12 +27,16 @@ record LockRequest(String name, LockOptions options, boolean isTry, boolean queu
     static LockRequest trying(String name, LockOptions options, Deadline timeout) {
         LockRequest queued = queued(name, options, true);
         return options.hasMaxWait() && options.waitMillis() > 0 ? queued
-                : new LockRequest(name, options, true, false, timeout, timeout);
+                : new LockRequest(name, options, queued.terms, true, false, timeout, timeout);
     }
 
     private static LockRequest queued(String name, LockOptions options, boolean isTry) {
         long wait = Objects.requireNonNull(options, "options").waitMillis();
-        return new LockRequest(Arguments.name("the lock name", name), options, isTry, true, Deadline.in(wait),
+        Json fields = options.fields();
+        Arguments.require(!options.isReentrant() || !fields.has("once"),
+                "a run is granted only once, so its request cannot be reentrant; remove one of the options");
+        LockTerms terms = LockTerms.of(Arguments.name("the lock name", name), fields);
+        return new LockRequest(name, options, terms, isTry, true, Deadline.in(wait),
                 Deadline.in(wait == 0 ? ZERO_WAIT_MILLIS : wait + GRACE_MILLIS));
     }
 
@@ -44,9 +48,12 @@ record LockRequest(String name, LockOptions options, boolean isTry, boolean queu
         return options.fields().has("once");
     }
 
-    Json json(Claims.Key key, long sequence) {
-        Json fields = key.addTo(options.fields()).put("queue", queues)
-                .putIf(sequence != 0, "sequence", sequence);
+    /** A request without a sequence number has none of the fields that older clusters reject. */
+    Json json(Claims.Key key, long sequence, Nesting nesting, boolean defersRun) {
+        Json fields = key.addTo(options.fields()).put("queue", queues);
+        if (sequence != 0) {
+            nesting.addTo(fields.put("sequence", sequence).putIf(defersRun, "deferRun", true), this);
+        }
         return Json.object().put("acquire", fields.putIf(!fields.has("owner"), "owner", OWNER)
                 .putIf(queues && isBounded(), "waitMs", Math.max(1, waitLimit.remainingMillis())));
     }

@@ -94,6 +94,11 @@ final class Members {
         }
     }
 
+    /** Keeps an idle connection open, which could expire before the first renewal takes it over. */
+    void reserveRenewalConnection() {
+        monitor.run(() -> Optional.ofNullable(current).ifPresent(Route::reserveForRenewals));
+    }
+
     /** Returns the renewals to a route whose late attempt has succeeded, and keeps its connection. */
     void resumeRenewals(Route route) {
         monitor.run(() -> {
@@ -127,10 +132,17 @@ final class Members {
 
     /** Leaves the member if the failure requires that. */
     void report(Route route, Failure failure) {
+        report(route, failure, false);
+    }
+
+    /** A quiet failure concerns only idle leases, so it does not count as an outage. */
+    void report(Route route, Failure failure, boolean isQuiet) {
         if (failure.isFromStateMachine()) {
             succeeded();
         } else if (failure.needsAnotherMember()) {
-            outage.failed(failure);
+            if (!isQuiet) {
+                outage.failed(failure);
+            }
             monitor.run(() -> {
                 // A member that accepts no new connection may still serve its established connections.
                 if (!failure.isUnsent() && (route == renewing || isListed(route))) {
@@ -162,9 +174,10 @@ final class Members {
         }
     }
 
-    void reportRenewal(Route route, Failure failure) {
+    void reportRenewal(Route route, Failure failure, boolean isQuiet) {
         // A connection that has outlived an earlier failure of its address counts as a new failure.
-        report(monitor.get(() -> route == renewing && !failure.isUnsent() ? latest(route) : route), failure);
+        report(monitor.get(() -> route == renewing && !failure.isUnsent() ? latest(route) : route), failure,
+                isQuiet);
         monitor.run(() -> {
             if (route == renewing && (failure.isUnsent() || route.isOverloaded())) {
                 moveRenewals(route);

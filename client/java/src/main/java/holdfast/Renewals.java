@@ -27,6 +27,8 @@ final class Renewals {
     private static final long MAX_ATTEMPT_MILLIS = 30_000;
     /** When the process cannot start threads, the scheduler can still get past two hung members. */
     private static final int RESERVED_THREADS = 4;
+    private static final Set<String> BORROWERS =
+            Set.of("locks/acquire", "locks/enqueue", "locks/startRun", "locks/release", "leases/revoke");
 
     /** The attempts at one renewal of a lease. The first response ends the round. */
     private final class Round {
@@ -75,14 +77,27 @@ final class Renewals {
     void add(Lease lease) {
         monitor.run(() -> {
             rounds.put(lease, new Round());
-            if (lease.millisUntilRenewal() < nextScan.remainingMillis()) { // A scan visits every lease.
-                monitor.signalAll();
-            }
+            rescanWithin(lease.millisUntilRenewal());
             if (!isScheduling) {
                 isScheduling = true;
                 tasks.start(this::schedule);
             }
         });
+    }
+
+    /** Wakes the scheduler only if its next scan would be too late, because a scan visits every lease. */
+    void rescanWithin(long millis) {
+        monitor.run(() -> {
+            if (millis < nextScan.remainingMillis()) {
+                monitor.signalAll();
+            }
+        });
+    }
+
+    /** An occasional lock saves a handshake on the renewals' connection, unless a held lock depends on it. */
+    boolean lendsConnectionTo(String method) {
+        return BORROWERS.contains(method)
+                && monitor.get(() -> rounds.keySet().stream().noneMatch(Lease::isHolding));
     }
 
     void close() {
@@ -185,8 +200,10 @@ final class Renewals {
                 renew(token, late, () -> clock.in(limitMillis));
                 pauses = false;
             } catch (Failure failure) {
-                Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
-                core.authenticator().recover(failure, token);
+                if (!isQuiet()) {
+                    Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
+                    core.authenticator().recover(failure, token);
+                }
                 pauses = !failure.skipsPause();
             } finally {
                 finish(pauses);
@@ -197,8 +214,14 @@ final class Renewals {
         void markLate() {
             if (!isLate) {
                 isLate = true;
-                core.members().reportRenewal(route, Failure.ambiguous(route + ": no response in time"));
+                core.members().reportRenewal(route, Failure.ambiguous(route + ": no response in time"),
+                        isQuiet());
             }
+        }
+
+        /** The application must not notice the failures of idle leases. */
+        private boolean isQuiet() {
+            return batch.keySet().stream().allMatch(Lease::isIdle);
         }
 
         /** Connecting and the response each get a new limit. */
@@ -214,11 +237,11 @@ final class Renewals {
             try {
                 response = post(Transport.withTimeout(request, late), token, limit);
             } catch (Failure failure) {
-                if (hasClaims && failure.is("invalid_argument")) {
+                if (hasClaims && failure.mayRejectNewField()) {
                     leases.forEach(Lease::resetLevel);
                     return;
                 } else if (!isLate) { // else the failure has already been counted
-                    core.members().reportRenewal(route, failure);
+                    core.members().reportRenewal(route, failure, isQuiet());
                 }
                 throw failure;
             }

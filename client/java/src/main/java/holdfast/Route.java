@@ -97,6 +97,16 @@ final class Route {
         });
     }
 
+    /** Moves an idle connection for calls to the renewals, unless they have a connection. */
+    void reserveForRenewals() {
+        monitor.run(() -> {
+            Deque<Idle> calls = pools.get(Pool.CALLS);
+            if (!calls.isEmpty() && pools.get(Pool.RENEWALS).isEmpty() && !closed.contains(Pool.RENEWALS)) {
+                put(Pool.RENEWALS, calls.pop().connection());
+            }
+        });
+    }
+
     /** Requests in progress continue, but their connections are not reused. */
     void close() {
         pools.keySet().forEach(this::close);

@@ -13,11 +13,15 @@ record Timestamp(Clock clock, long nanos, long wallMillis) {
     static Timestamp ofWallMillis(long wallMillis) {
         Timestamp now = now();
         long age = Math.min(Math.max(0, now.wallMillis - wallMillis), Deadline.MAX_MILLIS);
-        return new Timestamp(now.clock, now.nanos - age * 1_000_000, now.wallMillis - age);
+        return now.minus(age);
     }
 
     long elapsedMillis() {
         return Math.max((clock.nanos() - nanos) / 1_000_000, clock.wallMillis() - wallMillis);
+    }
+
+    Timestamp minus(long millis) {
+        return new Timestamp(clock, nanos - millis * 1_000_000, wallMillis - millis);
     }
 
     boolean isAfter(Timestamp other) {

@@ -5,6 +5,7 @@ import java.net.SocketTimeoutException;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
@@ -24,13 +25,20 @@ final class Transport {
     private final Tls tls;
     private final Route.Pool pool;
     private final LongSupplier roundTripMillis;
+    /** Selects the methods that use the idle connection of the renewals instead of a new connection. */
+    private final Predicate<String> mayBorrow;
     /** The duration of the last new connection. */
     private volatile long connectMillis;
 
     Transport(Tls tls, Route.Pool pool, LongSupplier roundTripMillis) {
+        this(tls, pool, roundTripMillis, method -> false);
+    }
+
+    Transport(Tls tls, Route.Pool pool, LongSupplier roundTripMillis, Predicate<String> mayBorrow) {
         this.tls = tls;
         this.pool = pool;
         this.roundTripMillis = roundTripMillis;
+        this.mayBorrow = mayBorrow;
     }
 
     /** Extends the limits of connections and streams, which must also work before the first renewal. */
@@ -66,11 +74,14 @@ final class Transport {
         Tasks.checkInterruption();
         byte[] content = body.encode();
         SSLContext context = tls.context();
-        Optional<Connection> idle = route.take(pool, context);
+        Optional<Connection> own = route.take(pool, context);
+        Optional<Connection> idle =
+                own.isEmpty() && mayBorrow.test(method) ? route.take(Route.Pool.RENEWALS, context) : own;
+        Route.Pool origin = own.isEmpty() && idle.isPresent() ? Route.Pool.RENEWALS : pool;
         Connection connection =
                 idle.isPresent() ? idle.get() : connect(route, context, tls.isOn(), connectedBy);
         Deadline deadline = respondedBy.get();
-        var response = new Response(connection, reusable -> route.put(pool, reusable));
+        var response = new Response(connection, reusable -> route.put(origin, reusable));
         boolean isOpen = false;
         try {
             try {

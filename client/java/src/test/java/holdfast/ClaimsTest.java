@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
 /** Waiting for a lock through the claims watch, the release, and the reuse of leases. */
 class ClaimsTest extends ServerTestBase {
     private static final String ENQUEUE = "locks/enqueue";
+    private static final String START_RUN = "locks/startRun";
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     @Test
@@ -130,6 +131,42 @@ class ClaimsTest extends ServerTestBase {
             member.resume("locks/downgrade");
             assertEquals(ScriptedMember.SHARED_TOKEN, member.next("locks/release").body().number("token"));
             member.next("leases/revoke");
+        }
+    }
+
+    @Test
+    void aDeferredRunIsRecordedBeforeItsJobStarts() throws Exception {
+        try (var member = new ScriptedMember().atLevel(13); var runner = member.client()) {
+            member.intercept(START_RUN);
+            var run = runner.async().runOnce(name, "run", LONG_TTL, lock -> { });
+            assertTrue(member.next(ENQUEUE).grant(7).flag("deferRun"));
+            member.next(START_RUN).reject(504, "unknown");
+            Request repeated = member.next(START_RUN);
+            assertFalse(run.isDone());
+            member.accept(repeated);
+            assertEquals(RunOutcome.RAN, await(run));
+
+            run = runner.async().runOnce(name, "immediate", LONG_TTL, lock -> { });
+            member.next(ENQUEUE).respond(200, Json.object().put("token", 8).put("runStarted", true));
+            assertEquals(RunOutcome.RAN, await(run));
+        }
+    }
+
+    @Test
+    void onlyLockHeldProvesThatAStartHasNotUsedUpTheRun() throws Exception {
+        try (var member = new ScriptedMember().atLevel(13); var runner = member.client()) {
+            member.intercept(START_RUN);
+            var run = runner.async().runOnce(name, "run", LONG_TTL, lock -> { });
+            member.next(ENQUEUE).grant(7);
+            member.next(START_RUN).reject(409, "lock_held");
+            assertEquals(RunOutcome.CLAIMED_ELSEWHERE, await(run));
+            member.next("locks/cancel");
+
+            run = runner.async().runOnce(name, "run", LONG_TTL, lock -> { });
+            member.next(ENQUEUE).grant(8);
+            member.next(START_RUN).reject(409, "not_holder");
+            member.next(ENQUEUE).reject(409, "lock_held");
+            assertEquals(RunOutcome.UNKNOWN, await(run));
         }
     }
 

@@ -134,7 +134,8 @@ class FuturesTest extends ServerTestBase {
             delayNanos = Math.min(delayNanos * (isCancelled ? 12 : 8) / 10, 300_000_000);
         }
         client.lock(name, LONG_TTL.maxWait(LIMIT)).close();
-        eventually("the leases are revoked", () -> before.containsAll(leases()));
+        eventually("only a spare remains",
+                () -> leases().stream().filter(lease -> !before.contains(lease)).count() <= 1);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
@@ -57,6 +58,42 @@ class LockTest extends ServerTestBase {
             assertTrue(lock.transact(Transaction.of(Step.put(name, "fenced"))).succeeded());
         }
         assertLockIsFree();
+    }
+
+    @Test
+    void aLockIsLostAtItsMaximumHoldTimeAndStaysTakenUntilItIsClosed() throws Exception {
+        ManualClock clock = useManualClock();
+        LockOptions limited = LONG_TTL.atMost(Duration.ofMillis(60_123));
+        client.lock(name, limited).close();
+        try (var unlimited = client.lock(name, LONG_TTL)) {
+            clock.jump(60_123);
+            assertTrue(unlimited.isSafe(), "the reused lease has kept its limit");
+        }
+        Lock lock = client.lock(name, limited);
+        clock.advance(60_122);
+        assertTrue(lock.isSafe());
+        clock.advance(1);
+        assertTrue(lock.hold().stopSignal().isDone());
+        assertTrue(client.tryLock(name).isEmpty());
+        assertContains(assertThrows(LockLostException.class, lock::close).getMessage(), "maximum hold time");
+    }
+
+    @Test
+    void electionsAndOlderClustersRejectAMaximumHoldTime() throws Exception {
+        LockOptions limited = LONG_TTL.atMost(LIMIT);
+        assertInvalid("atMost", () -> client.campaign(name, "value", limited));
+        try (var member = new ScriptedMember(); var old = member.client()) {
+            var request = old.async().lock(name, limited);
+            assertEquals("not_enabled", assertFails(RejectedException.class, request).code());
+        }
+    }
+
+    @Test
+    void theResultOfARunReportsALostLock() throws Exception {
+        assertEquals(new RunResult(RunOutcome.RAN, false),
+                client.runOnceWithResult(name, "first", LONG_TTL, lock -> { }));
+        var losing = client.async().runOnceWithResult(name, "next", LONG_TTL, lock -> server.loseLock(name));
+        assertEquals(new RunResult(RunOutcome.RAN, true), await(losing));
     }
 
     @Test

@@ -91,6 +91,11 @@ final class ScriptedMember implements AutoCloseable {
         level = 0;
     }
 
+    ScriptedMember atLevel(long featureLevel) {
+        level = featureLevel;
+        return this;
+    }
+
     /** Sets the verdict on every claim in later renewals. */
     void judge(String status, long token) {
         verdict = Json.object().put("status", status).put("token", token);

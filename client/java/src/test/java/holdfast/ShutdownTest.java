@@ -3,6 +3,7 @@ package holdfast;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -25,8 +26,9 @@ class ShutdownTest extends ServerTestBase {
         closing.put(name, "opens the session");
         var granted = new CompletableFuture<Runnable>();
         var closed = new CompletableFuture<Void>();
-        var delivery = new Acquisition.Delivery<Lock>(granted::complete, Lock::new, null);
-        var request = new Acquisition<>(core, LockRequest.waiting(name, LONG_TTL), delivery).start();
+        var delivery = new Acquisition.Delivery<Lock>(granted::complete, hold -> new Lock(hold, name), null);
+        var nesting = new Nesting(List.of(), List.of());
+        var request = new Acquisition<>(core, LockRequest.waiting(name, LONG_TTL), nesting, delivery).start();
         Runnable deliver = await(granted);
         assertTrue(request.cancel(true));
         closed.completeOnTimeout(null, 1, TimeUnit.SECONDS).thenRun(deliver); // Lets an early close return.
@@ -50,6 +52,7 @@ class ShutdownTest extends ServerTestBase {
         });
         holder.close();
         await(stage);
+        client.close(); // Revokes the spare lease of the holder.
         eventually("the leases are revoked", () -> before.containsAll(leases()));
     }
 
