@@ -7,6 +7,7 @@ import subprocess
 
 from cluster import BIN, Running
 from driver import Driver
+from history import Terms
 from members import LIMIT
 
 SERVICE = "web"
@@ -34,8 +35,11 @@ class SdkClient:
         """Returns whether the report was confirmed."""
         return self.driver.outcome(self.driver.send("set_health", handle=self.registration, health=health)) == "ok"
 
-    def request(self, lock: str, kind: str) -> "SdkRequest":
+    def request(self, lock: str, kind: str, terms: Terms, outer: "SdkRequest | None") -> "SdkRequest":
         options = {"unlimited": {}, "limited": {"wait_ms": WAIT_MS}, "try": {"try": True}}[kind]
+        options |= {name: value for name, value in vars(terms).items() if value}
+        if outer:
+            options["inside"] = outer.handle
         if lock == ELECTION:
             return SdkRequest(self.driver, self.driver.send("campaign", name=lock, ttl_ms=TTL_MS, value=self.name, **options))
         return SdkRequest(self.driver, self.driver.send("lock", name=lock, ttl_ms=TTL_MS, **options))
@@ -70,8 +74,8 @@ class CommandClient:
         self.stack, self.environment, self.status_file = stack, environment, directory / "check-status"
         self.errors: list[str] = []
 
-    def start(self, *words: str) -> Running:
-        return Running([BIN / "holdfast", "--no-discovery", *words], self.environment, subprocess.PIPE)
+    def start(self, *words: str, **variables: str) -> Running:
+        return Running([BIN / "holdfast", "--no-discovery", *words], self.environment | variables, subprocess.PIPE)
 
     def log(self) -> str:
         return "".join(self.errors) + self.registration.errors()
@@ -92,22 +96,26 @@ class CommandClient:
         written.replace(self.status_file)
         return False
 
-    def request(self, lock: str, kind: str) -> "CommandRequest":
+    def request(self, lock: str, kind: str, terms: Terms, outer: "CommandRequest | None") -> "CommandRequest":
         words = ["elect", lock, self.name] if lock == ELECTION else ["lock", lock]
         words += {"unlimited": [], "limited": ["--wait", f"{WAIT_MS}ms"], "try": ["--try"]}[kind]
+        words += ["--shared"] if terms.shared else []
+        words += ["--permits", str(terms.permits)] if terms.permits else []
+        words += ["--once", terms.once] if terms.once else []
+        words += [word for other in terms.also for word in ("--also", other)]
+        variables = {"HOLDFAST_LEASE": outer.lease} if outer else {}
         running = self.start(*words, "--ttl", f"{COMMAND_TTL_MS}ms", "--busy-status", "10", "--lost-status", "11",
-                             "--", "sh", "-c", "echo $HOLDFAST_TOKEN; exec cat")
-        return CommandRequest(running, self.errors)
+                             "--", "sh", "-c", "echo $HOLDFAST_TOKEN $HOLDFAST_LEASE; exec cat", **variables)
+        return CommandRequest(running, self.errors, busy="wait_timed_out" if kind == "limited" else "lock_held")
 
 
 class CommandRequest:
     """The lock counts as safe while the work, which is `cat`, echoes its input."""
 
-    # The status 11 without any output means that the work was stopped before it could print its token.
-    OUTCOMES = {3: "unavailable", 10: "wait_timed_out", 11: "unavailable", 128 + signal.SIGTERM: "cancelled"}
-
-    def __init__(self, running: Running, errors: list[str]) -> None:
-        self.running, self.errors = running, errors
+    def __init__(self, running: Running, errors: list[str], busy: str) -> None:
+        self.running, self.errors, self.lease = running, errors, ""
+        # The status 11 without any output means that the work was stopped before it could print its token.
+        self.outcomes = {3: "unknown", 10: busy, 11: "unknown", 128 + signal.SIGTERM: "cancelled"}
 
     def ends_within(self, seconds: float) -> bool:
         return bool(select.select([self.running.process.stdout], [], [], seconds)[0])
@@ -120,10 +128,11 @@ class CommandRequest:
         self.running.send(signal.SIGTERM)
 
     def result(self) -> tuple[str, int]:
-        if token := self.read_line():
+        if line := self.read_line():
+            token, self.lease = line.decode().split()
             return "ok", int(token)
         status = self.release()
-        return self.OUTCOMES.get(status, f"status {status}"), 0
+        return self.outcomes.get(status, f"status {status}"), 0
 
     def is_safe(self) -> bool:
         with contextlib.suppress(BrokenPipeError):

@@ -10,14 +10,26 @@ TRANSIENT = {"unavailable", "unknown"}
 ALLOWED_ERRORS = {"unlimited": TRANSIENT, "limited": TRANSIENT | {"wait_timed_out"}, "try": TRANSIENT | {"lock_held", "wait_timed_out"}}
 
 
+@dataclasses.dataclass(frozen=True)
+class Terms:
+    """The default is an exclusive lock. The fields have the names of the adapter protocol."""
+
+    shared: bool = False
+    permits: int = 0
+    also: tuple[str, ...] = ()
+    once: str = ""
+
+
 @dataclasses.dataclass
 class Acquisition:
-    """One request of an application for an exclusive lock. A client has at most one acquisition per lock at a time."""
+    """One request of an application for a lock. A client has at most one acquisition per lock at a time."""
 
     client: str
     lock: str
     kind: str  # A key of ALLOWED_ERRORS.
     started: float
+    terms: Terms = Terms()
+    outer: "Acquisition | None" = None  # The hold in which the request is nested.
     was_cancelled: bool = False
     outcome: str = ""
     token: int = 0
@@ -54,7 +66,7 @@ class Sample:
 
     began: float
     ended: float
-    claims: dict[str, list[Claim]]  # By lock. The holder comes first, and then the queue.
+    claims: dict[str, list[Claim]]  # By lock. The holders come first, and then the queue.
     instances: dict[str, Instance]  # By client.
 
 
@@ -67,8 +79,12 @@ class History:
     samples: list[Sample] = dataclasses.field(default_factory=list)
     faults_ended: float = math.inf
 
+    def requests(self) -> list[Acquisition]:
+        """Returns each acquisition once for each of its locks."""
+        return [dataclasses.replace(one, lock=lock) for one in self.acquisitions for lock in (one.lock, *one.terms.also)]
+
     def grants(self) -> list[Acquisition]:
-        return [one for one in self.acquisitions if one.token]
+        return [one for one in self.requests() if one.token]
 
     def pairs_of_grants(self) -> Iterator[tuple[Acquisition, Acquisition]]:
         return ((first, second) for first, second in itertools.permutations(self.grants(), 2) if first.lock == second.lock)
@@ -86,11 +102,13 @@ class History:
 
 
 def exclusion(history: History) -> Iterator[str]:
-    """A lock is safe only while the cluster lists its token, and before a later token is granted."""
-    for first, second in history.pairs_of_grants():
-        if first.token < second.token and second.granted < first.last_safe:
-            yield f"{first} was safe after the grant of {second}"
-    for grant in history.grants():
+    """A lock is safe only while the cluster lists its token, and before a later grant needs its place."""
+    grants = history.grants()
+    for grant in grants:
+        rivals = [one for one in grants if one.lock == grant.lock and one.token < grant.token and grant.granted < one.last_safe
+                  and not (one.terms.shared and grant.terms.shared)]
+        if len(rivals) >= (grant.terms.permits or 1):
+            yield f"{rivals} stayed safe after the grant of {grant}"
         if any(grant.token not in (claim.token for claim in claims)
                for claims in history.claims_between(grant.lock, grant.granted, grant.last_safe)):
             yield f"{grant} was safe while the cluster did not list its token"
@@ -106,14 +124,37 @@ def tokens(history: History) -> Iterator[str]:
 
 
 def queue_order(history: History) -> Iterator[str]:
-    """Two claims that were in the queue together are granted in that order. A request that changes its lease has a new claim."""
+    """Two claims that were in the queue together are granted in that order, unless the later claim is nested.
+
+    A request that changes its lease has a new claim."""
     leases = history.leases()
     for first, second in history.pairs_of_grants():
-        if first.token > second.token:
+        if first.token > second.token and not second.outer:
             order = [leases.get((one.lock, one.token)) for one in (first, second)]
             together = history.claims_between(first.lock, max(first.started, second.started), min(first.granted, second.granted))
             if any([claim.lease for claim in claims if claim.lease in order] == order for claims in together):
                 yield f"{second} overtook {first}"
+
+
+def nesting(history: History) -> Iterator[str]:
+    """A nested request does not wait for a free lock. All clients lock in one order, so its outer hold blocks the earlier waiters."""
+    leases = history.leases()
+    for inner in history.grants():
+        if inner.outer and any(Claim(leases.get((inner.lock, inner.token), "")) in claims and not claims[0].token
+                               for claims in history.claims_between(inner.lock, inner.started, min(inner.granted, inner.outer.last_safe))):
+            yield f"{inner} waited for a free lock"
+
+
+def runs(history: History) -> Iterator[str]:
+    """A run starts at most once. A waiter skips a run only if another request has started the run or has no definite outcome."""
+    for lock, run in {(one.lock, one.terms.once) for one in history.acquisitions if one.terms.once}:
+        requests = [one for one in history.acquisitions if (one.lock, one.terms.once) == (lock, run)]
+        if len(started := [one for one in requests if one.token]) > 1:
+            yield f"{started} started the same run"
+        first_use = min((one.started for one in requests if one.outcome in ("ok", "unknown", "cancelled")), default=math.inf)
+        for one in requests:
+            if one.outcome == "lock_held" and one.kind != "try" and one.ended < first_use:
+                yield f"{one} skipped a run that no client had started"
 
 
 def orphans(history: History) -> Iterator[str]:
@@ -127,9 +168,9 @@ def orphans(history: History) -> Iterator[str]:
         if sample.began - unused_since > ORPHAN_LIMIT:
             yield f"{claim} held {lock} for more than {ORPHAN_LIMIT:g} s without an application"
 
-    leases = history.leases()
+    leases, requests = history.leases(), history.requests()
     for key, grant in grants.items():
-        next_request = min((one.started for one in history.acquisitions
+        next_request = min((one.started for one in requests
                             if (one.client, one.lock) == (grant.client, grant.lock) and one.started > grant.started), default=math.inf)
         if any(claim.lease == leases.get(key) and claim.token != grant.token
                for claims in history.claims_between(grant.lock, grant.granted, next_request) for claim in claims):
@@ -143,14 +184,21 @@ def orphans(history: History) -> Iterator[str]:
 def outcomes(history: History) -> Iterator[str]:
     """A late copy of a request must not make a request fail in a way that the application has not asked for."""
     for one in history.acquisitions:
-        if one.outcome not in {"ok"} | ALLOWED_ERRORS[one.kind] | ({"cancelled"} if one.was_cancelled else set()):
+        allowed = {"ok"} | ALLOWED_ERRORS[one.kind]
+        if one.was_cancelled:
+            allowed.add("cancelled")
+        if one.terms.once:
+            allowed.add("lock_held")
+        if one.outer and one.outer.last_safe < one.ended:  # The loss of the outer lock can cancel its task or context.
+            allowed |= {"cancelled", "lost"}
+        if one.outcome not in allowed:
             yield f"{one} has an unexpected outcome"
 
 
 def progress(history: History) -> Iterator[str]:
-    """After the faults, every client acquires each of its locks."""
+    """After the faults, every client acquires each of its outermost locks."""
     served = {(grant.client, grant.lock) for grant in history.grants() if grant.started > history.faults_ended}
-    for client, lock in {(one.client, one.lock) for one in history.acquisitions} - served:
+    for client, lock in {(one.client, one.lock) for one in history.acquisitions if not one.outer} - served:
         yield f"{client} did not acquire {lock} after the faults"
 
 
@@ -168,7 +216,7 @@ def health(history: History) -> Iterator[str]:
             yield f"the last report was {report}, but the cluster lists {final}"
 
 
-RULES = (exclusion, tokens, queue_order, orphans, outcomes, progress, health)
+RULES = (exclusion, tokens, queue_order, nesting, runs, orphans, outcomes, progress, health)
 
 
 def violations(history: History) -> list[str]:

@@ -1,7 +1,7 @@
 """Proves that the rules of history.py can fail: each test damages a correct history in one way."""
 import unittest
 
-from history import ORPHAN_LIMIT, Acquisition, Claim, History, Instance, Report, Sample, violations
+from history import ORPHAN_LIMIT, Acquisition, Claim, History, Instance, Report, Sample, Terms, violations
 
 
 def sample(time: float, *claims: Claim, health: str = "passing", lease: str = "r") -> Sample:
@@ -32,6 +32,55 @@ class Rules(unittest.TestCase):
     def test_two_holders_are_safe(self) -> None:
         self.go.last_safe = 8.5
         self.assert_only("^exclusion: .*'go'.* safe after the grant .*'java'")
+
+    def test_only_readers_may_overlap(self) -> None:
+        self.go.last_safe = 8.5
+        for self.go.terms, self.java.terms in ((Terms(shared=True), Terms()), (Terms(), Terms(shared=True))):
+            self.assert_only("^exclusion: .* safe after the grant")
+        self.go.terms = self.java.terms = Terms(shared=True)
+        self.assertEqual(violations(self.history), [])
+
+    def test_a_semaphore_has_too_many_holders(self) -> None:
+        self.go.terms = self.java.terms = Terms(permits=2)
+        self.go.last_safe = 8.5
+        self.assertEqual(violations(self.history), [])
+        self.history.acquisitions.append(Acquisition("js", "job", "try", 8, Terms(permits=2), outcome="ok", token=9, granted=8.2, ended=9))
+        self.assert_only("^exclusion: .*'go'.*'java'.* safe after the grant .*'js'")
+
+    def test_one_of_several_locks_is_not_held(self) -> None:
+        self.go.terms = Terms(also=("other",))
+        self.assert_only("^exclusion: .*lock='other'.* did not list")
+        self.history.samples[2].claims["other"] = [Claim("g", 7)]
+        self.assertEqual(violations(self.history), [])
+
+    def test_a_run_starts_twice(self) -> None:
+        self.go.terms, self.java.terms = Terms(once="monday"), Terms(once="tuesday")
+        self.assertEqual(violations(self.history), [])
+        self.java.terms = self.go.terms
+        self.assert_only("^runs: .* the same run")
+
+    def test_a_run_is_used_up_by_a_request_that_reported_a_failure(self) -> None:
+        failed = Acquisition("go", "job", "limited", 12, Terms(once="monday"), outcome="wait_timed_out", ended=13)
+        self.history.acquisitions += [failed, Acquisition("java", "job", "unlimited", 12, failed.terms, outcome="lock_held", ended=14)]
+        self.assert_only("^runs: .*'java'.* skipped")
+        failed.outcome = "unknown"
+        self.assertEqual(violations(self.history), [])
+
+    def test_a_nested_request_waits_for_a_free_lock(self) -> None:
+        self.go.outer = Acquisition("go", "outer", "unlimited", started=0, last_safe=7)
+        self.history.samples[1] = sample(3, Claim("other", 6), Claim("j"), Claim("g"))
+        self.assertEqual(violations(self.history), [], "a nested request may wait for a holder, and overtake a waiter")
+        self.insert(sample(3.5, Claim("j"), Claim("g")))
+        self.assert_only("^nesting: .*'go'")
+        self.go.outer.last_safe = 3
+        self.assertEqual(violations(self.history), [], "the outer hold may have ended")
+
+    def test_a_nested_request_is_cancelled_while_its_outer_lock_is_safe(self) -> None:
+        inner = Acquisition("go", "inner", "unlimited", started=4, outer=self.go, outcome="cancelled", ended=5)
+        self.history.acquisitions.append(inner)
+        self.assert_only("^outcomes: ")
+        inner.ended = 6.5
+        self.assertEqual(violations(self.history), [])
 
     def test_an_expired_lock_is_safe(self) -> None:
         self.insert(sample(9.5))

@@ -18,17 +18,30 @@ from bad_link import MAX_DELAY, BadLink
 from cluster import FIXED_LEADER, eventually
 from competitors import ELECTION, SERVICE, CommandClient, CommandRequest, SdkClient, SdkRequest
 from driver import Driver
-from history import Acquisition, Claim, History, Instance, Report, Sample
+from history import Acquisition, Claim, History, Instance, Report, Sample, Terms
 from members import LIMIT, Members
 
 SEED = os.environ.get("HISTORY_SEED", "1")
 SECONDS = float(os.environ.get("HISTORY_SECONDS", "15"))
 CLIENTS = os.environ.get("HISTORY_CLIENTS", ",".join([*sdks.SDKS, CommandClient.name])).split(",")
 ROUND_SECONDS = 30  # The faults end after each round, so that a long run checks the final state many times.
+READ_WRITE, SEMAPHORE, JOB = "catalog", "builds", "report"
+OUTER, INNER = "accounts", "audit"  # Each request for OUTER also takes INNER, either atomically or nested.
+RUN_SECONDS = 0.5  # The period after which JOB has a new run.
 # The share of long holds for each lock. A fault can outlast the TTL of a long hold, and short holds cause many requests.
-LOCKS = {"ledger": 0, "queue": 0.03, "migration": 0.5, ELECTION: 0.5}
+LOCKS = {"ledger": 0, "queue": 0.03, "migration": 0.5, ELECTION: 0.5, READ_WRITE: 0.05, SEMAPHORE: 0.2, JOB: 0.05, OUTER: 0.03}
 
 Client = SdkClient | CommandClient
+Request = SdkRequest | CommandRequest
+
+
+def choose_terms(lock: str, choices: random.Random, run: str) -> Terms:
+    return choices.choice({
+        READ_WRITE: [Terms(), Terms(shared=True), Terms(shared=True)],
+        SEMAPHORE: [Terms(permits=2)],
+        JOB: [Terms(once=run)],
+        OUTER: [Terms(), Terms(also=(INNER,))],
+    }.get(lock, [Terms()]))
 
 
 class Round:
@@ -94,20 +107,26 @@ class Round:
 
     def compete(self, client: Client, lock: str) -> None:
         choices = random.Random(f"{self.seed} {client.name} {lock}")
+
+        def new_record(kind: str, run: str) -> Acquisition:
+            return Acquisition(client.name, lock, kind, time.monotonic(), choose_terms(lock, choices, run))
         while not self.has_healed.wait(choices.uniform(0, 1.5)):
             kind, = choices.choices(["unlimited", "limited", "try"], [1, 0, 0] if lock == ELECTION else [4, 1, 1])
             patience = 2 * choices.random() ** 3 if choices.random() < 0.25 else None
             is_long = choices.random() < LOCKS[lock]
-            self.acquire(client, lock, kind, patience, hold=choices.uniform(1, 3) * MAX_DELAY if is_long else choices.uniform(0, 0.1))
+            hold = choices.uniform(1, 3) * MAX_DELAY if is_long else choices.uniform(0, 0.1)
+            self.acquire(client, new_record(kind, run=str(time.monotonic() // RUN_SECONDS)), patience, hold)
         # A request can still fail on a connection from the time of the faults.
-        while time.monotonic() < self.end + LIMIT and not self.acquire(client, lock, "unlimited", patience=None, hold=0).token:
+        while (now := time.monotonic()) < self.end + LIMIT:
+            if self.acquire(client, new_record("unlimited", run=f"{client.name} {now}"), patience=None, hold=0).token:
+                return
             time.sleep(0.1)
 
-    def acquire(self, client: Client, lock: str, kind: str, patience: float | None, hold: float) -> Acquisition:
+    def acquire(self, client: Client, record: Acquisition, patience: float | None, hold: float,
+                outer: Request | None = None) -> Acquisition:
         """Cancels the request after `patience` seconds, or else when the time for the recovery has passed."""
-        record = Acquisition(client.name, lock, kind, time.monotonic())
         self.history.acquisitions.append(record)
-        request = client.request(lock, kind)
+        request = client.request(record.lock, record.kind, record.terms, outer)
         if not request.ends_within(max(0, self.end + LIMIT - record.started) if patience is None else patience):
             record.was_cancelled = True
             request.cancel()
@@ -115,12 +134,15 @@ class Round:
         if record.token:
             record.granted = time.monotonic()
             self.sample()  # Shows the lease of the token, also if the hold is short.
+            if record.lock == OUTER and not record.terms.also:
+                inner = Acquisition(client.name, INNER, "unlimited", time.monotonic(), outer=record)
+                self.acquire(client, inner, patience=None, hold=hold, outer=request)
             self.work(request, record, until=record.granted + hold)
             request.release()
         record.ended = time.monotonic()
         return record
 
-    def work(self, request: SdkRequest | CommandRequest, record: Acquisition, until: float) -> None:
+    def work(self, request: Request, record: Acquisition, until: float) -> None:
         while True:
             asked = time.monotonic()
             if not request.is_safe():
