@@ -17,6 +17,20 @@ export class Lock implements AsyncDisposable {
   readonly name: string;
   /** The fencing token. Pass it to the resources that the lock protects. downgrade() replaces it. */
   readonly token: bigint;
+  /**
+   * Aborts when the work must stop: the lock is lost or released, the request's signal has aborted,
+   * or the client is closing. After a loss, the reason is a LockLostError.
+   */
+  declare readonly signal: AbortSignal;
+
+  /** An AbortSignal is expensive to create. The getter is an own property, so that `{ ...lock }` has it. */
+  static readonly #lazySignal: PropertyDescriptor = {
+    configurable: true,
+    enumerable: true,
+    get(this: Lock): AbortSignal {
+      return this.#signal ??= toAbortSignal(this.#work.signal, () => released(this.name));
+    },
+  };
 
   readonly #core: Core;
   readonly #hold: Hold;
@@ -32,14 +46,7 @@ export class Lock implements AsyncDisposable {
     this.#core = core;
     this.#hold = hold;
     this.#work = new Scope(signal, core.lifetime.closing, hold.lost);
-  }
-
-  /**
-   * Aborts when the work must stop: the lock is lost or released, the request's signal has aborted,
-   * or the client is closing. After a loss, the reason is a LockLostError.
-   */
-  get signal(): AbortSignal {
-    return this.#signal ??= toAbortSignal(this.#work.signal, () => released(this.name));
+    Object.defineProperty(this, "signal", Lock.#lazySignal);
   }
 
   /**

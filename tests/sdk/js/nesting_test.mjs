@@ -84,6 +84,7 @@ describeWithMember("nesting", (server) => {
     await Promise.all([first.release(), first.release()]);
     await assert.rejects(client.lock("a", { reenter: first }), LockLostError);
     assert.deepEqual([first.signal.aborted, second.signal.aborted, second.isSafe()], [true, false, true]);
+    assert.equal({ ...second }.signal, second.signal);
     await second.release();
     assert.deepEqual(member.received("locks/release").map(({ lock }) => lock), ["a"]);
   });
