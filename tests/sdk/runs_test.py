@@ -96,7 +96,7 @@ class Limits(Scenario):
         client = self.connect()
         for found_by, ttl_ms in (("renewal", SHORT_TTL_MS), ("release", LONG_TTL_MS)):
             with self.subTest(found_by=found_by):
-                run = client.send("run_once", name=self.name, run=found_by, ttl_ms=ttl_ms)
+                run = client.send("run_once", name=self.name, run=found_by, ttl_ms=ttl_ms, fail_if_lost=True)
                 client.event(run, "started")
                 self.cluster.revoke(*self.cluster.lock_leases(self.name))
                 if found_by == "renewal":

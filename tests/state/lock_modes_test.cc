@@ -228,11 +228,11 @@ TEST_CASE_METHOD(WithModes, "the timeline names the maximum hold time as the onl
   apply(RaiseFeatureLevel{level::kMaximumHold});
   const LeaseId lease = grant();
   apply(wish_for("a", lease, Mode::kExclusive, {.at_most = milliseconds(2000)}));
-  const std::uint64_t before = machine.tables().timeline.last_number();
+  const std::size_t before = machine.tables().timeline.rows().events.all().size();
   now = milliseconds(2000);
   apply(TimeOutWaiters{machine.locks().overdue(now, 10)});
   apply(EndLeases{{lease}});
-  REQUIRE(machine.tables().timeline.last_number() == before + 1);
+  REQUIRE(machine.tables().timeline.rows().events.all().size() == before + 1);
   const timeline::Event& event = machine.tables().timeline.rows().events.all().rbegin()->second;
   CHECK(event.type == timeline::Type::kLockUnlocked);
   CHECK(event.cause == timeline::Cause::kMaxHoldTime);

@@ -124,7 +124,7 @@ LockOptions parse_lock_options(const Json& request) {
   options.at_most = duration_field(request, "at_most_ms");
   options.outlast_outages = request.value("outlast_outages", false);
   options.reentrant = request.value("reentrant", false);
-  options.fail_if_lost = true;
+  options.fail_if_lost = request.value("fail_if_lost", false);
   return options;
 }
 

@@ -180,7 +180,8 @@ class Adapter:
 
     async def run_once(self, request):
         job, options = partial(self.work, request["id"]), arguments(request, ttl="ttl_ms", wait="wait_ms", keep="keep_ms")
-        return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, raise_if_lost=True, **options))}
+        options["raise_if_lost"] = request.get("fail_if_lost", False)
+        return {"outcome": await result(self.client.run_once(request["name"], request["run"], job, **options))}
 
     async def finish(self, request):
         self.finishes[request["handle"]].put_nowait(request)
