@@ -31,7 +31,8 @@ class IdleLeases {
   /// Requires: session::Claim::released() has allowed the reuse.
   void add(std::shared_ptr<session::Lease> lease, const LeaseState& released);
   /// Returns: a lease that the keeper is renewing, if there is one with this TTL.
-  std::optional<Idle> take(milliseconds ttl);
+  /// A request `for_run` gets no spare. During an outage it must fail at its lease, before it risks the run.
+  std::optional<Idle> take(milliseconds ttl, bool for_run);
 
   /// A lease is not reused while a pending request names it in `inside` or `around`, because the request
   /// would appear to be nested in an unrelated hold.

@@ -92,6 +92,8 @@ Result<sdk::LockWish> Lock::Impl::prepare(const sdk::Runtime& runtime, sdk::Lock
   }
   for (const LeaseId lease : outer_leases()) wish.around.emplace_back(lease.value);
   wish.inside = wish.around;
+  if (const char* const held = wish.inside.empty() ? nullptr : std::getenv("HOLDFAST_LOCK"))
+    wish.enclosing_lock = held;
   return wish;
 }
 

@@ -55,7 +55,7 @@ kj::Promise<Result<HeldLock>> LockClaim::acquire() {
   engine_.idle_leases().pin(wish_.inside);
   engine_.idle_leases().pin(wish_.around);
   // The attempt numbers of a reused lease rise, because this claim is newer than every released claim.
-  if (auto idle = engine_.idle_leases().take(options_.ttl))
+  if (auto idle = engine_.idle_leases().take(options_.ttl, !options_.once.empty()))
     use(std::move(idle->lease), std::move(idle->state), true);
   return advance().exclusiveJoin(kj::mv(given_up)).then([this](Held held) -> Held {
     engine_.idle_leases().unpin(wish_.inside);
@@ -69,6 +69,12 @@ kj::Promise<Result<HeldLock>> LockClaim::acquire() {
 
 void LockClaim::warn_of_own_holder(bool is_queued) {
   if (has_warned_ || wish_.around.empty() || now() >= deadline_) return;
+  // The enclosing command may have ended, so only a real wait counts.
+  if (is_queued && std::ranges::count(wish_.claim().locks, wish_.enclosing_lock) != 0) {
+    has_warned_ = true;
+    return engine_.warn("the request for the lock \"" + wish_.enclosing_lock +
+                        "\" waits for its own holder, an enclosing holdfast command");
+  }
   const auto number = engine_.held_locks().own_holder(wish_.claim());
   if (!number) return;
   const LockClaim& holder = *engine_.find<LockClaim>(*number);

@@ -27,6 +27,7 @@ struct LockWish {
   std::vector<LeaseId> inside = {};  ///< the holds that enclose this call, which affect when it is granted
   /// Runs after a loss or a request to resign. It bypasses the executor, which the leader's work may block.
   std::function<void()> interrupt = {};
+  std::string enclosing_lock = {};  ///< of the innermost `holdfast lock` that this process runs under
 
   HeldLocks::Claim claim() const;
   bool is_exclusive() const { return !value && !options.shared && options.permits == 0; }

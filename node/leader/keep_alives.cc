@@ -17,8 +17,11 @@ std::vector<KeptAlive> judge_claims(const state::Machine& machine, const std::ve
     judged.push_back({leases[i]});
     if (!judges || claims[i].attempt == 0) continue;
     const lease::Lease* const lease = machine.leases().find(leases[i]);
-    if (lease != nullptr && !lease->ending && !lease->is_unlocked)
-      judged.back().claim = lock::judge_claim(machine.locks(), leases[i], claims[i], lease->ttl, now);
+    if (lease == nullptr || lease->ending || lease->is_unlocked) continue;
+    judged.back().claim = lock::judge_claim(machine.locks(), leases[i], claims[i], lease->ttl, now);
+    // A spare from before authentication was enabled would give its next locks no owner.
+    if (claims[i].is_finished && !lease->owner && machine.auth().mode() == auth::Mode::kOn)
+      judged.back().claim = {ClaimStatus::kLost};
   }
   return judged;
 }

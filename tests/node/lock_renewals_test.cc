@@ -61,4 +61,13 @@ TEST_CASE_METHOD(LeaseHolder, "the renewal of a spare extends its lease only if 
   CHECK(node.machine().leases().is_live(lease) == is_released);
 }
 
+TEST_CASE_METHOD(LeaseHolder, "a spare from before authentication was enabled is not renewed") {
+  using Action = auth::Change::Action;
+  REQUIRE(propose(auth::Change{Action::kAddUser, "root", {}, {}, "hash"}));
+  REQUIRE(propose(auth::Change{Action::kGrantRoles, "root", {"root"}}));
+  REQUIRE(propose(auth::Change{Action::kEnable}));
+  CHECK(renew_after(seconds(1), {}));
+  CHECK_FALSE(renew_after(seconds(1), {.attempt = 1, .is_finished = true}));
+}
+
 }  // namespace holdfast::node
