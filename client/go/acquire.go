@@ -44,7 +44,10 @@ func Also(names ...string) LockOption {
 
 // WithLockDelay keeps the lock unavailable for this long if the holder loses its lease.
 func WithLockDelay(delay time.Duration) LockOption {
-	return func(c *claim) { c.setDuration("delayMs", "the lock delay", delay) }
+	return func(c *claim) {
+		c.delay = delay
+		c.setDuration("delayMs", "the lock delay", delay)
+	}
 }
 
 // AtLeast keeps the lock unavailable for this long after the grant, even if it is released earlier.
@@ -199,13 +202,12 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
-	// In an outage, only a lease grant fails before streams/acquire, or without leaving a run in doubt.
-	mayReuse := !c.claims.usesFallback() && !(cl.isRun() && c.outages.isFailing())
+	mayReuse := !c.claims.usesFallback() // Before streams/acquire, only the lease grant fails in an outage.
 	for ; ; cl.outlastsOutages = cl.queue {
 		var err error
 		var lease *lease
 		if mayReuse {
-			lease = c.idle.take(cl.ttl)
+			lease = c.idle.take(cl.ttl, cl.isRun())
 		}
 		isSpare := lease != nil
 		if !isSpare && cl.queue {

@@ -25,6 +25,7 @@ type Client struct {
 	log       *log.Logger
 	owner     string
 	inherited []uint64 // the leases of enclosing processes
+	outerLock string   // the lock of the innermost such process
 	members   *members
 	auth      *authenticator
 	sessions  *sessions
@@ -80,7 +81,7 @@ func newClient(o Options, clock clock, lookup lookupFunc) (*Client, error) {
 	}
 	c.sessions = &sessions{client: c, gate: make(gate, 1)}
 	if !o.IgnoreEnvironment {
-		c.inherited = inheritedLeases()
+		c.inherited, c.outerLock = inheritedLeases(), variable("LOCK")
 	}
 	c.outages = &outageLog{log: c.log, now: clock.now, messages: make(chan string, 16),
 		recovered: make(chan struct{})}

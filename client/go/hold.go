@@ -14,6 +14,7 @@ type terms struct {
 	also            []string
 	mode            string // empty for an exclusive lock
 	permits         int
+	delay           time.Duration
 	atLeast, atMost time.Duration
 }
 
@@ -106,6 +107,8 @@ func (h *hold) lacks(wanted terms) string {
 		return "another number of permits"
 	case wanted.mode != "shared" && (h.mode == "shared" || h.isDowngraded):
 		return "the exclusive mode"
+	case wanted.delay > h.delay:
+		return "a longer lock delay"
 	case wanted.atLeast > h.atLeast:
 		return "a longer minimum hold time"
 	case wanted.atMost > 0 && (h.atMost == 0 || wanted.atMost < h.atMost):

@@ -104,6 +104,11 @@ func (cl *claim) warnOfOwnHolder() {
 				"which may deadlock; release that lock first, or use Reenter", cl.name, h.token.Load())
 		}
 	}
+	if c := cl.client; !cl.hasWarned && len(c.inherited) > 0 && cl.covers(c.outerLock) {
+		cl.hasWarned = true
+		c.log.Printf("holdfast: the request for lock %q waits for its own holder; "+
+			"an enclosing holdfast command holds the lock, so remove one of the two requests", c.outerLock)
+	}
 }
 
 // reenter adds a handle to the hold of l. The handle's context derives from ctx.

@@ -81,7 +81,8 @@ func TestAReentryCannotExceedItsHold(t *testing.T) {
 	lock, _ := m.hold()
 	foreign, _ := startFakeMember(t).hold()
 	for _, option := range []holdfast.LockOption{holdfast.Also("b"), holdfast.WithPermits(2), holdfast.Once("run"),
-		holdfast.AtLeast(time.Second), holdfast.AtMost(time.Hour), holdfast.Reenter(nil), holdfast.Inside(foreign)} {
+		holdfast.AtLeast(time.Second), holdfast.AtMost(time.Hour), holdfast.Reenter(nil), holdfast.Inside(foreign),
+		holdfast.WithLockDelay(time.Second)} {
 		_, err := m.client.Lock(background, "a", holdfast.Reenter(lock), option)
 		wantError(t, err, holdfast.ErrInvalidArgument)
 	}

@@ -58,12 +58,15 @@ func (all *idleLeases) offer(l *lease) bool {
 }
 
 // take returns the most recent usable lease, so that surplus leases expire. It returns nil if there is none.
-func (all *idleLeases) take(ttl time.Duration) *lease {
+// A run takes only a lease that was just in use, because an outage would leave the run in doubt, whereas a lease
+// grant fails harmlessly.
+func (all *idleLeases) take(ttl time.Duration, isRun bool) *lease {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for i := len(all.leases) - 1; i >= 0; i-- {
 		l := all.leases[i].lease
-		if milliseconds(l.ttl) != milliseconds(ttl) {
+		isTooOld := isRun && all.client.keeper.monotonic().Sub(all.leases[i].since) > idleTime
+		if isTooOld || milliseconds(l.ttl) != milliseconds(ttl) {
 			continue
 		}
 		if all.leases = append(all.leases[:i], all.leases[i+1:]...); l.isReusable() && l.isSafeFor(ttl/2) {

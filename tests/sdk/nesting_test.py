@@ -3,7 +3,7 @@ import subprocess
 
 from cluster import BIN
 from driver import Driver
-from scenario import SHORT_TTL_MS, Scenario, until
+from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, until
 
 OWN_HOLDER = "waits for its own holder"
 
@@ -99,10 +99,11 @@ class InheritedHolds(Scenario):
     def run_commands(self, outer: str, inner: str) -> dict[str, str]:
         """Holds both locks with nested commands, and returns the variables that their child receives."""
         command = self.cluster.spawn("lock", outer, "--", BIN / "holdfast", "lock", inner, "--", "sh", "-c",
-                                     "printenv HOLDFAST_LEASE HOLDFAST_OUTER_LEASES; exec cat", options=(), stdin=subprocess.PIPE)
+                                     "printenv HOLDFAST_LEASE HOLDFAST_OUTER_LEASES HOLDFAST_LOCK; exec cat",
+                                     options=(), stdin=subprocess.PIPE)
         self.addCleanup(command.end)
         self.addCleanup(command.process.stdin.close)
-        return {"HOLDFAST_LEASE": command.line(), "HOLDFAST_OUTER_LEASES": command.line()}
+        return {"HOLDFAST_LEASE": command.line(), "HOLDFAST_OUTER_LEASES": command.line(), "HOLDFAST_LOCK": command.line()}
 
     def test_a_child_overtakes_the_waiters_that_its_commands_block(self) -> None:
         variables = self.run_commands(self.name, self.key)
@@ -112,6 +113,14 @@ class InheritedHolds(Scenario):
             self.cluster.enqueue(held, also=[reserved])
             self.enqueue(detached, name=reserved)
             child.release(self.hold(child, name=reserved))
+
+    def test_a_request_that_waits_for_its_enclosing_command_logs_a_warning(self) -> None:
+        child = self.connect_under(**self.run_commands(self.key, self.name))
+        self.cluster.acquire(self.prefix + "other")
+        self.enqueue(child, name=self.prefix + "other")
+        self.enqueue(child)
+        until(lambda: child.logged(self.name), "a warning names the lock")
+        self.assertIn("enclosing", self.await_logged(child, OWN_HOLDER))
 
     def test_a_nested_reader_shares_the_outer_hold_and_never_releases_it(self) -> None:
         client = self.connect_under(**self.run_commands(self.name, self.key))
@@ -123,6 +132,16 @@ class InheritedHolds(Scenario):
         client.release(reader)
         client.call("close")
         self.assertEqual(self.cluster.tokens(self.name), tokens)
+
+    def test_a_nested_reader_ends_when_its_token_leaves_the_holders(self) -> None:
+        """After a downgrade, the outer lease still has the lock, so polling that lease reveals nothing."""
+        lease = 0xC3
+        self.cluster.call("leases/grant", lease=lease, ttlMs=LONG_TTL_MS)
+        self.cluster.call("locks/acquire", acquire={"lock": self.name, "lease": lease})
+        client = self.connect_under(HOLDFAST_LEASE=f"{lease:016x}")
+        reader = self.hold(client, shared=True)
+        self.cluster.call("locks/downgrade", lock=self.name, lease=lease, token=client.token(reader))
+        client.event(reader, "interrupted")
 
     def test_a_nested_reader_never_renews_the_outer_lease_and_ends_with_the_outer_hold(self) -> None:
         kept, released, expiring = (self.prefix + name for name in ("kept", "released", "expiring"))

@@ -43,6 +43,14 @@ class Reuse(Spares):
         with self.expect_writes(1):
             self.hold(client, name=self.key)
 
+    def test_a_run_does_not_take_a_lease_that_has_been_idle_for_a_second(self) -> None:
+        """During an outage, the lease grant then fails before a request can use up the run."""
+        client = self.connect()
+        spare = self.cycle(client)
+        throughout(1.1, lambda: self.leases() == {spare}, "the spare stays")
+        self.hold(client, name=self.key, once="monday")
+        self.assertNotEqual(self.cluster.lock_leases(self.key), [spare])
+
     def test_a_failed_try_keeps_its_lease(self) -> None:
         client = self.connect()
         self.cluster.acquire(self.key)

@@ -123,7 +123,7 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
   const failsQuickly = value === undefined && !options.outlastOutages && limits.deadline < waiting.deadline;
   // Before streams/acquire, only the lease grant fails in an outage.
-  let lease = core.claims.usesFallback ? undefined : core.idleLeases.take(ttlMs);
+  let lease = core.claims.usesFallback ? undefined : core.idleLeases.take(ttlMs, terms.once !== undefined);
   // An idle lease does not show that the cluster is reachable, so the enqueue gets the grant's deadline.
   let joinBy = failsQuickly && lease ? limits.deadline : Infinity;
   if (failsQuickly) lease ??= await core.leases.grant(ttlMs, { ...limits, queueUntil: waiting.deadline });

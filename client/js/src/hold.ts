@@ -121,6 +121,7 @@ export class Hold {
     if (claim.isDowngrading) return "complete downgrade() first";
     if (request.permits !== terms.permits) return "pass the same permits as in the first request";
     if (isShared && request.mode !== "shared") return "the hold is shared, so pass shared or release it";
+    if ((request.delayMs ?? 0) > (terms.delayMs ?? 0)) return "set this delayMs in the first request";
     if ((request.atLeastMs ?? 0) > (terms.atLeastMs ?? 0)) return "set this atLeastMs in the first request";
     const isShorter = (request.atMostMs ?? Infinity) < (terms.atMostMs ?? Infinity);
     return isShorter ? "set this atMostMs in the first request" : undefined;

@@ -69,13 +69,15 @@ export class Nesting {
     this.#inherited = this.#inherited.filter((id) => id !== lease);
   }
 
-  /** Logs a warning if the request waits for a lock that its caller holds. */
+  /** Logs a warning if the request waits for a lock that its caller or an enclosing command holds. */
   queued(): void {
-    const lock = this.holds.map((hold) => hold.isSafe() && this.#commonLock(hold)).find(Boolean);
+    const own = this.holds.map((hold) => hold.isSafe() ? this.#commonLock(hold) : undefined).find(Boolean);
+    const lock = own ?? locksOf(this.#terms).find((name) => name === this.#core.config.outerLock);
     if (!lock || this.#hasWarned) return;
     this.#hasWarned = true;
     this.#core.config.warn(`a request for lock ${lock} waits for its own holder, which can deadlock: `
-      + "release the lock first, or pass it as the option reenter");
+      + (own ? "release the lock first, or pass it as the option reenter"
+        : "an enclosing holdfast command holds the lock, so remove one of the two requests"));
   }
 
   close(): void {

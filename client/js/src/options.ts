@@ -25,6 +25,8 @@ export interface Config {
   readonly credentials: Credentials;
   /** The leases of the `holdfast lock` commands that enclose this process. */
   readonly outerLeases: readonly bigint[];
+  /** The lock of the innermost such command. */
+  readonly outerLock: string | undefined;
   readonly onAvailability: ClientOptions["onAvailability"];
   /** Reports a problem through the logger. Never throws. */
   readonly warn: (message: string) => void;
@@ -75,6 +77,7 @@ export function configure(options: ClientOptions): Config {
     tls: configureTls(options, endpoints.some((endpoint) => /^https:/i.test(endpoint))),
     credentials: configureCredentials(options),
     outerLeases: outerLeases(),
+    outerLock: variable("LEASE") === undefined ? undefined : variable("LOCK"),
     onAvailability: options.onAvailability,
     warn(message) {
       try {

@@ -71,8 +71,7 @@ function watchHolders({ streams }: Core, lease: Lease, lock: string, grant: Gran
   new Subscription(streams).run({
     describe: () => ({ locks: { lock, holdersOnly: true } }),
     receive({ name, data }) {
-      // A lagging member can report a state from before the grant.
-      if (name !== "locks" || BigInt(data.revision) < BigInt(grant.revision)) return;
+      if (name !== "locks") return;
       const holders = data.locks[0]?.holders ?? [];
       if (!holders.some(({ token }) => BigInt(token) === BigInt(grant.token))) lease.end(ENDED);
     },

@@ -18,6 +18,7 @@ export interface Terms extends Record<string, unknown> {
   permits: number | undefined;
   queue: boolean;
   once: string | undefined;
+  delayMs: number | undefined;
   atLeastMs: number | undefined;
   atMostMs: number | undefined;
 }

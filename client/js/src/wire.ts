@@ -92,7 +92,7 @@ type NamedEvent =
   | { name: "watching"; data: { startRevision: Int64; seen?: { clusterId: Int64; epoch: Int64 } } }
   | { name: "keys"; data: { changes: Change[]; nextRevision: Int64; epoch: Int64; more: boolean } }
   | { name: "service"; data: { changes: InstanceChange[]; complete: boolean; lost: string[] } }
-  | { name: "locks"; data: { locks: LockState[]; revision: Int64 } }
+  | { name: "locks"; data: { locks: LockState[] } }
   | { name: "claims"; data: { claims: Claim[]; revision: Int64; snapshot: boolean; more: boolean } }
   | { name: "cluster"; data: { endpoints: string[] } }
   | { name: "granted"; data: Grant }

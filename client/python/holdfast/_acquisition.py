@@ -10,7 +10,7 @@ from ._errors import (STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, Rej
                       code_of, is_transient, rejected, unavailable)
 from ._lease_state import SPARE_LEVEL, Claim, ClaimState, Lease
 from ._model import Json
-from ._nesting import inherited_leases
+from ._nesting import inherited_leases, inherited_lock
 from ._outer_claim import OuterClaim
 from ._terms import locks_of
 from ._transport import MIN_ATTEMPT_TIME, UNKNOWN_METHOD
@@ -254,7 +254,7 @@ class Acquisition:
 
     async def _new_claim(self, deadline: float, end: float) -> Claim:
         core = self._core
-        if self._progress is _Progress.STARTED and (lease := core.leases.take_idle(self._ttl)):
+        if self._progress is _Progress.STARTED and (lease := core.leases.take_idle(self._ttl, "once" in self._terms)):
             self._advance(_Progress.REUSED_LEASE)
         else:
             # The wait for admission does not count while the cluster responds.
@@ -276,6 +276,9 @@ class Acquisition:
             hint = ", or pass reentrant=True in the holder's thread or task" if can_reenter else ""
             self._core.runtime.warn(f"a request for the lock {claim.lock!r} waits for its own holder: "
                                     f"release the lock first{hint}")
+        elif self._progress < _Progress.QUEUED and (lock := inherited_lock()) in claim.locks:
+            self._core.runtime.warn(f"a request for the lock {lock!r} waits for its own holder: "
+                                    "an enclosing holdfast command holds the lock, so remove one of the two requests")
         self._advance(_Progress.QUEUED)
         claim.queued()
 

@@ -29,9 +29,9 @@ async def leader(core: Core, name: str, deadline: float) -> Leader | None:
 
 
 class HolderWatch(Subscription):
-    """Reports each list of holders with its revision."""
+    """Reports each list of holders."""
 
-    def __init__(self, core: Core, name: str, on_holders: Callable[[list[Json], int], None]) -> None:
+    def __init__(self, core: Core, name: str, on_holders: Callable[[list[Json]], None]) -> None:
         super().__init__(core)
         self.is_open = True
         self._name = name
@@ -42,7 +42,7 @@ class HolderWatch(Subscription):
 
     def on_event(self, name: str, event: Json, size: int) -> None:
         if name == "locks":
-            self._on_holders(_holders(event), int(event.get("revision", 0)))
+            self._on_holders(_holders(event))
 
 
 class LeaderFeed(Feed[Optional[Leader]]):

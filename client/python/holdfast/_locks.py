@@ -86,7 +86,7 @@ class Hold(Resource):
 
     def loss(self, hint: str = "") -> LockLostError:
         reason = self._find_loss() or ("has been released" if self.is_released else "belongs to a closed client")
-        error = LockLostError(f"lock {self.name!r} {reason}{hint}")
+        error = LockLostError(f"lock {self.name!r} {reason}{'' if reason == _OVERDUE else hint}")
         error._is_misuse = not reason.startswith(_LOST)
         return error
 
@@ -351,7 +351,7 @@ class Candidacy(Hold):
         self._watch = HolderWatch(self.core, self.name, self._on_holders)
         self._watch.start()
 
-    def _on_holders(self, holders: list[Json], _revision: int) -> None:
+    def _on_holders(self, holders: list[Json]) -> None:
         for holder in holders:
             self._on_holder(holder)
 

@@ -90,6 +90,11 @@ def find_own_hold(core: Core, locks: list[str]) -> Hold | None:
     return next((one.hold for one, claim in _claims(core) if one.worker == worker and claim.covers_any(locks)), None)
 
 
+def inherited_lock() -> str | None:
+    """Returns the lock of the innermost enclosing holdfast command."""
+    return os.environ.get("HOLDFAST_LOCK") if inherited_leases() else None
+
+
 def inherited_leases() -> list[int]:
     """Returns the leases of the enclosing holdfast commands. Like those commands, ignores a malformed ID."""
     if not (innermost := os.environ.get("HOLDFAST_LEASE")):

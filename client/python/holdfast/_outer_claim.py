@@ -25,7 +25,6 @@ class OuterClaim(Claim):
         super().__init__(terms, Lease(int(grant["outerLease"]), 0, sent=-math.inf, login="", level=0), group=0)
         self.token, self.lease.claim = int(grant["token"]), self
         self._core = core
-        self._revision = int(grant["revision"])
         self._watches = [HolderWatch(core, lock, self._on_holders) for lock in self.locks]
         self._tasks: list[asyncio.Task[None]] = []
 
@@ -66,10 +65,10 @@ class OuterClaim(Claim):
             await asyncio.sleep(min(safe_for, MAX_TIMER))
         self.lease.on_change()
 
-    def _on_holders(self, holders: list[Json], revision: int) -> None:
+    def _on_holders(self, holders: list[Json]) -> None:
         """Detects a release, an unlock or a downgrade immediately. A user who may not read the lock only polls."""
         is_held = any(int(one["token"]) == self.token and not one.get("unlockedBy") for one in holders)
-        if revision >= self._revision and not is_held:
+        if not is_held:
             self._end()
 
     def _end(self) -> None:

@@ -46,6 +46,8 @@ def check_reentry(held: Json, is_downgraded: bool, wanted: Json) -> None:
         problem = f"has the mode {mode}, not {_mode(wanted)}"
     elif wanted.get("permits") != held.get("permits"):
         problem = f"has {held['permits']} permits, not {wanted['permits']}"
+    elif wanted.get("delayMs", 0) > held.get("delayMs", 0):
+        problem = "has a shorter lock delay than the request"
     elif wanted.get("atLeastMs", 0) > held.get("atLeastMs", 0):
         problem = "has a shorter minimum hold time than at_least"
     elif wanted.get("atMostMs", math.inf) < held.get("atMostMs", math.inf):

@@ -95,7 +95,7 @@ describeWithMember("nesting", (server) => {
     for (const [more, message] of [
       [{ also: ["b"] }, /lock b/], [{ shared: false }, /is shared/], [{ once: "run" }, /once/],
       [{ shared: false, permits: 2 }, /permits/], [{ atLeastMs: 1 }, /atLeastMs/],
-      [{ atMostMs: 1 }, /atMostMs/], [{ reenter: true }, /must be a Lock/],
+      [{ atMostMs: 1 }, /atMostMs/], [{ reenter: true }, /must be a Lock/], [{ delayMs: 1 }, /delayMs/],
     ]) {
       await assert.rejects(client.lock("a", { ...options, ...more }), { code: "invalid_argument", message });
     }

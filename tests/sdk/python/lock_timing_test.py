@@ -105,6 +105,12 @@ class MaximumHoldTime(SimulatedCase):
         self.assertEqual((self.revoked_by(60), self.simulation.received("locks/release")), ([], []))
         self.assertLess(self.simulation.received("leases/keepAlive")[-1].sent, 15.1)
 
+    def test_a_block_that_starts_too_late_reports_only_the_limit(self) -> None:
+        lock = self.client.lock("a", at_most=1)
+        self.simulation.advance_to(2)
+        with self.assertRaisesRegex(holdfast.LockLostError, "maximum hold time has passed$"), lock:
+            self.fail("the block has started")
+
     def test_run_once_raises_the_loss_only_on_request(self) -> None:
         def job(_: holdfast.Lock) -> None:
             self.simulation.advance_to(self.simulation.now + 2)

@@ -91,7 +91,8 @@ class Reentrancy(SdkCase):
         client = self.connect()
         cases: list[tuple[dict[str, Any], dict[str, Any], str]] = [
             ({}, {"also": ["b"]}, "include"), ({"shared": True}, {}, "mode"), ({"permits": 2}, {"permits": 3}, "2 permits"),
-            ({}, {"at_least": 1}, "at_least"), ({"at_most": 600}, {"at_most": 60}, "at_most"), ({}, {"once": "monday"}, "once")]
+            ({}, {"at_least": 1}, "at_least"), ({"at_most": 600}, {"at_most": 60}, "at_most"), ({}, {"once": "monday"}, "once"),
+            ({"delay": 1}, {"delay": 2}, "lock delay")]
         for held, wanted, hint in cases:
             with client.lock(self.name, **held), self.assertRaisesRegex(holdfast.InvalidArgumentError, hint):
                 client.lock(self.name, reentrant=True, wait=0, **wanted)

@@ -95,6 +95,10 @@ final class Acquisition<T> {
         if (nesting.overlaps(request) && !hasWarned.getAndSet(true)) {
             core.lanes().log(Level.WARNING, "the request for lock \"" + request.name() + "\" waits for its "
                     + "own holder; release the lock first, or use LockOptions.reentrant()");
+        } else if (request.terms().names().contains(core.inheritedLock()) && !hasWarned.getAndSet(true)) {
+            core.lanes().log(Level.WARNING, "the request for lock \"" + core.inheritedLock() + "\" waits for "
+                    + "its own holder; an enclosing holdfast command holds the lock, so remove one of the "
+                    + "two requests");
         }
     }
 
@@ -123,7 +127,8 @@ final class Acquisition<T> {
         var kind = new LockLeases.Kind(request.options().ttlMillis(), core.authenticator().generation());
         unlessDone(() -> {
             if (mayReuseLease) {
-                core.leases().idle().take(kind).ifPresent(use -> claim = new Claim(core, this, request, use));
+                core.leases().idle().take(kind, request.runsOnce())
+                        .ifPresent(use -> claim = new Claim(core, this, request, use));
             }
             grant = claim == null ? core.leases().grantCall(kind.ttlMillis()) : null;
         });

@@ -176,7 +176,7 @@ public final class ClientBuilder {
         String name = user != null || hasToken ? Objects.requireNonNullElse(user, "") : variable("USER");
         Secret secret = secret(name, hasToken);
         return new Config(parsed, timeout(), discovers() && proxy == null, proxy, tls, name, secret,
-                availabilityListener, inheritedLeases());
+                availabilityListener, inheritedLeases(), variable("LEASE").isEmpty() ? "" : variable("LOCK"));
     }
 
     /** Returns the leases of enclosing holdfast commands. Like the command, it skips malformed IDs. */

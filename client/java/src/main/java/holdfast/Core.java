@@ -136,6 +136,11 @@ final class Core {
         return threadLocks;
     }
 
+    /** Returns the lock of the innermost enclosing holdfast command, or an empty string. */
+    String inheritedLock() {
+        return config.inheritedLock();
+    }
+
     List<Long> inheritedLeases() {
         return config.inheritedLeases();
     }

@@ -25,6 +25,8 @@ final class Hold implements Lease.Holder {
     private final CompletableFuture<Void> stopSignal = new CompletableFuture<>();
     private final Runnable signalStop = () -> stopSignal.complete(null);
     private final AtomicInteger openHandles = new AtomicInteger(1);
+    /** Orders a re-entry and a concurrent downgrade, so that one of them sees the other. */
+    private final Monitor modeMonitor = new Monitor();
     /** The stop signals of the open handles. */
     private final Set<CompletableFuture<Void>> handleSignals = ConcurrentHashMap.newKeySet();
     private final AtomicBoolean isLossLogged = new AtomicBoolean();
@@ -83,11 +85,13 @@ final class Hold implements Lease.Holder {
 
     /** Counts a further handle. Returns false if the last handle has been closed. */
     boolean tryReenter(LockTerms requested) {
-        requested.requireCoveredBy(downgrades.get() > 0 ? terms.downgraded() : terms);
         if (!isSafe() || stopSignal.isDone()) {
             throw isSafe() ? new ClientClosedException("client") : loss();
         }
-        return openHandles.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
+        return modeMonitor.get(() -> {
+            requested.requireCoveredBy(downgrades.get() > 0 ? terms.downgraded() : terms);
+            return openHandles.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
+        });
     }
 
     /** Returns the stop signal of a new handle. */
@@ -173,7 +177,7 @@ final class Hold implements Lease.Holder {
             return;
         }
         // A concurrent release either sees the count or prevents the call.
-        boolean wasExclusive = downgrades.getAndIncrement() == 0 && terms.mode().isEmpty();
+        boolean wasExclusive = modeMonitor.get(downgrades::getAndIncrement) == 0 && terms.mode().isEmpty();
         try {
             if (wasExclusive && openHandles.get() > 1) {
                 throw new RejectedException("invalid_argument", "lock \"" + name + "\" was re-entered, and "

@@ -64,14 +64,19 @@ final class LockLeases {
         this.core = core;
     }
 
-    Optional<Use> take(Kind kind) {
+    /**
+     * A run takes only a lease that was just in use, because an outage would leave the run in doubt, whereas
+     * a lease grant fails harmlessly.
+     */
+    Optional<Use> take(Kind kind, boolean isRun) {
         monitor.enter();
         try (monitor) {
             for (Iterator<Idle> entries = idle.iterator(); entries.hasNext();) {
                 Idle entry = entries.next();
                 Lease lease = entry.lease();
                 if (entry.kind().equals(kind) && !pins.containsKey(lease.id()) && lease.isReusable()
-                        && lease.safeMillis() > lease.ttlMillis() / 2) {
+                        && lease.safeMillis() > lease.ttlMillis() / 2
+                        && (!isRun || entry.since().elapsedMillis() <= IDLE_MILLIS)) {
                     entries.remove();
                     return Optional.of(Use.next(lease, kind));
                 }

@@ -122,7 +122,7 @@ class MultiplexerTest extends ServerTestBase {
         try (var first = new FakeMember(handler); var second = new FakeMember(handler)) {
             var endpoints = Stream.of(first, second).flatMap(one -> Endpoint.parse(one.endpoint()).stream());
             var core = new Core(new Config(endpoints.toList(), LIMIT.toMillis(), false, null, Tls.off(), "",
-                    Secret.of(true, null, null), isAvailable -> { }, List.of()), Clock.SYSTEM);
+                    Secret.of(true, null, null), isAvailable -> { }, List.of(), ""), Clock.SYSTEM);
             core.multiplexer().rebalanceAfter(20);
             try (var watcher = new HoldfastClient(core)) {
                 Watch<Revision> watch = watcher.watch("key");

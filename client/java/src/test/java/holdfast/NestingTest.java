@@ -67,6 +67,7 @@ class NestingTest extends ServerTestBase {
         try (var lock = client.lock(name, LONG_TTL)) {
             assertInvalid("lacks", () -> client.lock(name, REENTRANT.also(inner)));
             assertInvalid("mode", () -> client.lock(name, REENTRANT.permits(2)));
+            assertInvalid("delay", () -> client.lock(name, REENTRANT.lockDelay(LIMIT)));
             assertInvalid("minimum", () -> client.lock(name, REENTRANT.atLeast(LIMIT)));
             assertInvalid("maximum", () -> client.lock(name, REENTRANT.atMost(LIMIT)));
             assertInvalid("once", () -> client.lock(name, REENTRANT.once("run")));
