@@ -118,7 +118,7 @@ class InheritedHolds(Scenario):
         child = self.connect_under(**self.run_commands(self.key, self.name))
         self.cluster.acquire(self.prefix + "other")
         self.enqueue(child, name=self.prefix + "other")
-        self.enqueue(child)
+        self.enqueue(child, ttl_ms=SHORT_TTL_MS)  # C++ learns from a renewal that its request is queued.
         until(lambda: child.logged(self.name), "a warning names the lock")
         self.assertIn("enclosing", self.await_logged(child, OWN_HOLDER))
 
