@@ -103,9 +103,9 @@ class LoadBalancer(unittest.TestCase):
             is_over.set()
             for reader in readers:
                 reader.join()
-        self.assertEqual(failures, [])
         self.cluster.start(killed)
         self.cluster.await_ready(killed)
+        self.assertEqual(failures, [], (self.admin.parent / "log").read_text())
 
 
 if __name__ == "__main__":
