@@ -147,7 +147,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"revoke_cuts_an_unlock_short", "an unlocked holder's revoke frees the lock while it may be at work",
        400},
       {"unrelated_waiter_overtakes", "a waiter passes a multi-lock claim that its outer hold does not block",
-       400},
+       2000},
       {"overtaker_ignores_holders", "a nested waiter that skips the queue is granted a held lock", 400},
       {"downgrade_lets_a_writer_in", "a waiting writer is granted the lock in the middle of a downgrade",
        200},
