@@ -16,6 +16,11 @@ constexpr std::chrono::seconds kEvictionWarningInterval{10};
 
 }  // namespace
 
+void BufferBudget::set_limit(std::size_t bytes) {
+  limit_bytes_ = bytes;
+  if (used_bytes_ > limit_bytes_) schedule_eviction();
+}
+
 void BufferBudget::schedule_eviction() {
   if (std::exchange(is_eviction_scheduled_, true)) return;
   eviction_.set_after({}, [this] {

@@ -28,6 +28,9 @@ class BufferBudget {
   BufferBudget(EventLoop& loop, LogSink& logging, std::string_view kind, std::size_t limit_bytes)
       : loop_(loop), logging_(logging), kind_(kind), limit_bytes_(limit_bytes), eviction_(loop) {}
 
+  /// A lower limit can cause evictions.
+  void set_limit(std::size_t bytes);
+
   std::string_view kind() const { return kind_; }
   std::size_t limit_bytes() const { return limit_bytes_; }
   std::size_t used_bytes() const { return used_bytes_; }
@@ -43,8 +46,8 @@ class BufferBudget {
   EventLoop& loop_;
   LogSink& logging_;
   const std::string_view kind_;
-  const std::size_t limit_bytes_;
 
+  std::size_t limit_bytes_;
   std::unordered_set<BufferAccount*> accounts_;
   std::size_t used_bytes_ = 0;
   std::uint64_t evictions_ = 0;

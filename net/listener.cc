@@ -179,10 +179,10 @@ void Listener::State::shed_stale_connections() {
 }
 
 void Listener::State::admit(asio::ip::tcp::socket socket) {
-  if (connections() >= options_.max_connections) {
+  const std::size_t limit = std::min(options_.max_connections, options_.count->capacity());
+  if (connections() >= limit) {
     options_.count->add_refused();
-    warn("connection_refused",
-         "the limit of " + std::to_string(options_.max_connections) + " connections has been reached");
+    warn("connection_refused", "the limit of " + std::to_string(limit) + " connections has been reached");
     asio::error_code ignored;
     socket.close(ignored);
     return;

@@ -23,6 +23,10 @@ class ConnectionCount {
   /// Counted until its last copy is gone.
   std::shared_ptr<void> place() const { return place_; }
 
+  /// A temporary limit below Listener::Options::max_connections.
+  std::size_t capacity() const { return capacity_; }
+  void set_capacity(std::size_t connections) { capacity_ = connections; }
+
   /// Connections that were closed because the limit was reached.
   std::uint64_t refused() const { return refused_; }
   void add_refused() { ++refused_; }
@@ -33,6 +37,7 @@ class ConnectionCount {
  private:
   // Owners: this, and each connection.
   std::shared_ptr<int> place_ = std::make_shared<int>(0);
+  std::size_t capacity_ = SIZE_MAX;
   std::uint64_t refused_ = 0;
   milliseconds accept_delay_{0};
 };

@@ -27,6 +27,7 @@ class Overload {
   // --- Measurements
 
   void set_connections(std::function<std::size_t()> count, std::size_t limit);
+  void set_connection_limit(std::size_t limit) { connection_limit_ = limit; }
   /// Records that the event loop has run the sampling task, whose lateness is the loop's lag.
   void record_sample(Instant now, Instant next_due);
   /// Records that a connection, which may have carried a renewal, was closed unread.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/limits.h"
 #include "net/graceful_close.h"
 #include "net/kj_time.h"
 
@@ -21,13 +22,21 @@ constexpr milliseconds kMinIdleTime{1000};
 constexpr milliseconds kMinIdleTimeOfSmallAccount{30'000};
 constexpr std::size_t kSmallAccountDivisor = 10;
 
+/// Measured with connections that each have one open watch.
+std::size_t connection_memory_bytes(net::Protocol protocol, bool is_encrypted) {
+  const std::size_t for_tls = is_encrypted ? 16 * limits::kKiB : 0;
+  if (protocol == net::Protocol::kHttp1) return 16 * limits::kKiB + for_tls;
+  return (protocol == net::Protocol::kHttp2 ? 26 : 36) * limits::kKiB + for_tls;
+}
+
 }  // namespace
 
 /// A connection costs little until its client has spoken, and has done its part of a handshake: there may be
 /// thousands that never do.
 void ClientConnections::take(net::Socket socket, Serve serve) {
   const Number number = ++last_;
-  Visit& visit = visits_[number];
+  Visit& visit = visits_.try_emplace(number, memory_bytes_).first->second;
+  visit.set_memory(connection_memory_bytes(net::Protocol::kHttp1, false));
   visit.address = socket.remote().to_string();
   visit.deadline = loop_.timer()
                        .afterDelay(patience_.count() * kj::MILLISECONDS)
@@ -66,6 +75,7 @@ void ClientConnections::spoken(Number number, asio::error_code error, const std:
   visit.accounts.bytes = visit.record;
   socket.set_accounts(visit.accounts);
   const net::Protocol protocol = net::protocol_of(first);
+  visit.set_memory(connection_memory_bytes(protocol, socket.is_encrypted()));
   // The bytes are the start of a request, which has its own time limits. The timer takes 1 KiB.
   if (protocol == net::Protocol::kHttp1) {
     visit.deadline = nullptr;
@@ -128,6 +138,31 @@ std::map<const rpc::Account*, std::size_t> ClientConnections::close_idle(std::si
   std::map<const rpc::Account*, std::size_t> closed;
   for (const Idle& one : idle) {
     ++closed[one.account];
+    visits_.erase(one.number);
+  }
+  return closed;
+}
+
+std::map<const rpc::Account*, std::size_t> ClientConnections::close_newest(std::size_t count) {
+  struct Ranked {
+    std::size_t older;  // connections of the same account
+    Number number;
+    const rpc::Account* account;
+  };
+  std::map<const rpc::Account*, std::size_t> seen;
+  std::vector<Ranked> ranked;
+  for (const auto& [number, visit] : visits_) {
+    const rpc::ClientRecord* const client = visit.record ? visit.record->client() : nullptr;
+    const rpc::Account* const account = client != nullptr ? client->account.get() : nullptr;
+    // A connection without an account has sent no request, so its client loses the least.
+    ranked.push_back({account != nullptr ? seen[account]++ : SIZE_MAX, number, account});
+  }
+  std::ranges::sort(ranked, std::greater(),
+                    [](const Ranked& one) { return std::pair(one.older, one.number); });
+  ranked.resize(std::min(count, ranked.size()));
+  std::map<const rpc::Account*, std::size_t> closed;
+  for (const Ranked& one : ranked) {
+    if (one.account != nullptr) ++closed[one.account];
     visits_.erase(one.number);
   }
   return closed;

@@ -49,6 +49,12 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   /// idle. A connection with an open request, a watch or a renewed lease is not idle. Returns: how many it
   /// closed of each account.
   std::map<const rpc::Account*, std::size_t> close_idle(std::size_t count, Instant now);
+  /// Closes the newest connections of the largest accounts, idle or not. Returns: as close_idle().
+  std::map<const rpc::Account*, std::size_t> close_newest(std::size_t count);
+
+  std::size_t size() const { return visits_.size(); }
+  /// The estimated memory of all connections, without their watches and large buffers.
+  std::size_t memory_bytes() const { return memory_bytes_; }
 
   /// The member is stopping: see net::ServedConnection.
   void stop();
@@ -59,12 +65,18 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
 
  private:
   struct Visit {
+    explicit Visit(std::size_t& total_bytes_in) : total_bytes(total_bytes_in) {}
     ~Visit() {
+      set_memory(0);
       if (socket) socket->close();
       if (record) record->close();
       if (accounts.requests) accounts.requests->close();
       if (accounts.responses) accounts.responses->close();
     }
+    void set_memory(std::size_t estimate) { total_bytes += estimate - std::exchange(bytes, estimate); }
+
+    std::size_t& total_bytes;
+    std::size_t bytes = 0;
     std::optional<net::Socket> socket;  // until the other side has spoken
     std::string address;
     net::BufferAccounts accounts;
@@ -91,6 +103,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   BufferBudgets* const budgets_;
   std::function<bool(const rpc::ConnectionRecord&)> is_reserve_in_use_ = [](const auto&) { return false; };
   Number last_ = 0;
+  std::size_t memory_bytes_ = 0;
   std::map<Number, Visit> visits_;
   std::uint64_t messages_seen_ = 0;  // when their quiet was last looked for
   kj::TaskSet tasks_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "state/memory_use.h"
+
 namespace holdfast::server {
 
 namespace {
@@ -12,6 +14,7 @@ constexpr std::chrono::seconds kClosedLogInterval{10};
 }  // namespace
 
 void ClientMonitor::check(Instant now) {
+  divide_pool();
   if (context_.overload.excess_connections() > 0) make_room(now);
   if (now >= next_update_) {
     next_update_ = now + kAccountUpdateInterval;
@@ -22,24 +25,44 @@ void ClientMonitor::check(Instant now) {
   context_.accounts.advance(now);
 }
 
+void ClientMonitor::divide_pool() {
+  const state::Tables& tables = context_.node.machine().tables();
+  const ClientLimits current = client_limits(
+      plan_, {state::memory_use(tables).total(), state::full_memory_bytes(tables), connections_.size(),
+              connections_.memory_bytes(), context_.watch_budget.used_bytes()});
+  count_.set_capacity(current.connections);
+  context_.overload.set_connection_limit(current.connections);
+  context_.watch_budget.set_limit(current.watch_bytes);
+  buffers_.requests.set_limit(current.request_bytes);
+  buffers_.responses.set_limit(current.response_bytes);
+}
+
 void ClientMonitor::make_room(Instant now) {
   rpc::Overload& overload = context_.overload;
   const auto closed = connections_.close_idle(overload.excess_connections(), now);
+  // The limit has fallen below the open connections. A small reserve lets an operator connect afterwards.
+  if (const std::size_t limit = overload.connection_limit(); connections_.size() > limit)
+    log_closed("connections_shed", connections_.close_newest(connections_.size() - limit + limit / 50), now);
   std::size_t largest = 0;
   for (const auto& [key, account] : context_.accounts.accounts())
     largest = std::max(largest, account->held.connections);
   overload.set_largest_account(largest);
-  if (closed.empty()) return;
   for (const auto& [account, count] : closed) closed_.add(count);
-  if (now < next_log_line_) return;
-  next_log_line_ = now + kClosedLogInterval;
+  log_closed("idle_connections_closed", closed, now);
+}
+
+void ClientMonitor::log_closed(std::string_view event,
+                               const std::map<const rpc::Account*, std::size_t>& closed, Instant now) {
+  Instant& next_line = next_log_lines_.try_emplace(event, now).first->second;
+  if (closed.empty() || now < next_line) return;
+  next_line = now + kClosedLogInterval;
   const auto& [account, count] =
       *std::ranges::max_element(closed, {}, [](const auto& one) { return one.second; });
-  logging_.write(LogLevel::kWarn, "idle_connections_closed",
+  logging_.write(LogLevel::kWarn, event,
                  {{"account", rpc::shortened(context_.accounts.name_of_account(*account))},
                   {"closed", count},
                   {"connections", account->held.connections},
-                  {"limit", overload.connection_limit()}});
+                  {"limit", context_.overload.connection_limit()}});
 }
 
 }  // namespace holdfast::server

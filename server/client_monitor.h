@@ -1,19 +1,30 @@
 #pragma once
 
+#include <map>
+#include <string_view>
+
 #include "base/counters.h"
 #include "base/logging.h"
+#include "net/listener.h"
 #include "rpc/service_context.h"
 #include "server/client_connections.h"
+#include "server/memory_plan.h"
 
 namespace holdfast::server {
 
-/// The periodic work for the accounts: closes idle connections near the limit, and updates the rates, the
-/// warnings and the traffic history. Thread: the loop's.
+/// The periodic work for the accounts: divides the clients' memory pool, closes connections near the limit,
+/// and updates the rates, the warnings and the traffic history. Thread: the loop's.
 class ClientMonitor {
  public:
   /// The arguments must outlive this object.
-  ClientMonitor(rpc::ServiceContext& context, ClientConnections& connections, LogSink& logging)
-      : context_(context), connections_(connections), logging_(logging) {}
+  ClientMonitor(rpc::ServiceContext& context, ClientConnections& connections, net::ConnectionCount& count,
+                BufferBudgets& buffers, const MemoryPlan& plan, LogSink& logging)
+      : context_(context),
+        connections_(connections),
+        count_(count),
+        buffers_(buffers),
+        plan_(plan),
+        logging_(logging) {}
 
   /// Call this several times per second, outside of any connection's code.
   void check(Instant now);
@@ -21,13 +32,19 @@ class ClientMonitor {
   const Counter& closed_connections() const { return closed_; }
 
  private:
+  void divide_pool();
   void make_room(Instant now);
+  void log_closed(std::string_view event, const std::map<const rpc::Account*, std::size_t>& closed,
+                  Instant now);
 
   rpc::ServiceContext& context_;
   ClientConnections& connections_;
+  net::ConnectionCount& count_;
+  BufferBudgets& buffers_;
+  const MemoryPlan& plan_;
   LogSink& logging_;
   Instant next_update_ = Instant::min();
-  Instant next_log_line_ = Instant::min();
+  std::map<std::string_view, Instant> next_log_lines_;  // by event
   Counter closed_;
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "base/read_file.h"
+#include "server/memory_plan.h"
 
 namespace holdfast::server {
 
@@ -17,19 +18,10 @@ namespace {
 
 using limits::kMiB;
 
-// The program, its libraries and a password hash.
-constexpr std::uint64_t kBaselineBytes = 32 * kMiB;
 // Resource limits count address space that is reserved but not used: a stack for each thread, and the unused
 // parts of the allocator's 32 MiB segments. RLIMIT_AS also counts a whole segment for each thread.
 constexpr std::uint64_t kReservedDataBytes = 64 * kMiB;
 constexpr std::uint64_t kReservedAddressBytes = 160 * kMiB;
-
-constexpr std::uint64_t kMinBacklogBytes = 8 * kMiB;
-constexpr std::uint64_t kMaxBacklogBytes = 1024 * kMiB;
-
-// A typical connection uses about a quarter of this.
-constexpr std::uint64_t kMemoryPerConnectionBytes = 64 * limits::kKiB;
-constexpr std::uint64_t kMinDefaultConnections = 2048;
 
 std::uint64_t saturating_minus(std::uint64_t a, std::uint64_t b) { return a - std::min(a, b); }
 
@@ -61,18 +53,10 @@ std::uint64_t smallest_on_path(std::filesystem::path directory, const std::files
   return limit;
 }
 
-std::uint64_t backlog_bytes(std::uint64_t usable_bytes) {
-  return std::clamp(usable_bytes / 8, kMinBacklogBytes, kMaxBacklogBytes);
-}
-
 MemoryBudget budget_for(std::string_view source, std::uint64_t limit_bytes, std::uint64_t reserved_bytes) {
   if (limit_bytes == 0) return {};
   const std::uint64_t usable = std::max(saturating_minus(limit_bytes, reserved_bytes), limit_bytes / 4 + 1);
-  // Page caches, messages and connections get as much as the checkpoint backlog.
-  const std::uint64_t for_states = saturating_minus(usable, kBaselineBytes + 2 * backlog_bytes(usable));
-  // The state can grow to 120% of the quota. Installing a snapshot or deleting everything takes twice that.
-  const std::uint64_t quota = std::max({for_states / 12 * 5, usable / 8, std::uint64_t{1}});
-  return {{limit_bytes, quota}, usable, source};
+  return {{limit_bytes, state_quota_bytes(usable)}, usable, source};
 }
 
 }  // namespace
@@ -106,7 +90,7 @@ SystemMemory read_system_memory() {
 
 MemoryBudget choose_memory_budget(std::optional<std::uint64_t> configured, const SystemMemory& system) {
   if (configured == 0) return {};
-  MemoryBudget chosen = budget_for("--max-memory", configured.value_or(0), 0);
+  MemoryBudget chosen = budget_for(kConfiguredSource, configured.value_or(0), 0);
   for (const MemoryBudget& found :
        {budget_for("physical memory", system.physical, 0), budget_for("cgroup", system.cgroup, 0),
         budget_for("RLIMIT_DATA", system.data_segment, kReservedDataBytes),
@@ -116,31 +100,6 @@ MemoryBudget choose_memory_budget(std::optional<std::uint64_t> configured, const
     if (chosen.usable_bytes == 0 || found.usable_bytes < chosen.usable_bytes) chosen = found;
   }
   return chosen;
-}
-
-void apply_memory_budget(const MemoryBudget& budget, node::Options& options) {
-  if (budget.usable_bytes == 0) return;
-  const std::size_t backlog = backlog_bytes(budget.usable_bytes);
-  options.bounds.memory = budget.limit;
-  options.bounds.installation_bytes = 2 * budget.limit.quota_bytes;
-  options.bounds.checkpoint_backlog_bytes = backlog;
-  options.bounds.proposal_bytes =
-      std::min(options.bounds.proposal_bytes, std::max(backlog / 2, limits::kMaxEntryBytes));
-  // Checkpoints start early enough that a steady writer rarely has to wait for one.
-  options.checkpoint_after_bytes = std::min(options.checkpoint_after_bytes, backlog / 16);
-  options.history_memory_bytes = std::min(options.history_memory_bytes, backlog / 8);
-  options.raft.max_bytes_in_flight = std::min(options.raft.max_bytes_in_flight, backlog / 8);
-}
-
-std::uint64_t page_cache_bytes(const MemoryBudget& budget) {
-  return budget.usable_bytes == 0 ? 0 : backlog_bytes(budget.usable_bytes) / 4;
-}
-
-std::size_t watch_budget_bytes(const MemoryBudget& budget) { return budget.usable_bytes / 5; }
-
-std::size_t default_max_connections(const MemoryBudget& budget) {
-  if (budget.usable_bytes == 0) return SIZE_MAX;
-  return std::max(budget.usable_bytes / kMemoryPerConnectionBytes, kMinDefaultConnections);
 }
 
 }  // namespace holdfast::server

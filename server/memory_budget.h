@@ -1,16 +1,13 @@
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string_view>
 
 #include "base/memory_limit.h"
-#include "node/node.h"
 
-/// Finds the member's memory limit, and divides it between the state and the buffers.
-/// Ref: docs/internals/design.md#memory
+/// Finds the member's memory limit, which server/memory_plan.h divides.
 namespace holdfast::server {
 
 /// In bytes. Zero: no limit.
@@ -26,6 +23,8 @@ SystemMemory read_system_memory();
 /// `root`: the directory that contains proc/ and sys/.
 std::uint64_t read_cgroup_limit(const std::filesystem::path& root);
 
+constexpr std::string_view kConfiguredSource = "--max-memory";
+
 struct MemoryBudget {
   MemoryLimit limit;
   std::uint64_t usable_bytes = 0;    ///< the limit without the address space that is reserved but not used
@@ -34,15 +33,5 @@ struct MemoryBudget {
 
 /// `configured`: --max-memory, if it is set.
 MemoryBudget choose_memory_budget(std::optional<std::uint64_t> configured, const SystemMemory& system);
-
-/// Shrinks the node's buffers to fit the budget.
-void apply_memory_budget(const MemoryBudget& budget, node::Options& options);
-/// The limit for SQLite's page caches. Zero: no limit.
-std::uint64_t page_cache_bytes(const MemoryBudget& budget);
-/// The budget for the memory of watches. Zero: no limit.
-std::size_t watch_budget_bytes(const MemoryBudget& budget);
-
-/// The default of --max-connections.
-std::size_t default_max_connections(const MemoryBudget& budget);
 
 }  // namespace holdfast::server

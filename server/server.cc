@@ -70,7 +70,7 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
                                              net::EventLoop& loop, Logging& logging, ServiceManager& manager,
                                              Callback<void(int status)> ended, const Restart& restart) {
   std::unique_ptr<Server> server(new Server(options, encryption, loop, logging, std::move(ended)));
-  storage::limit_page_caches(page_cache_bytes(server->memory_));
+  storage::limit_page_caches(server->memory_.page_cache_bytes);
   DiskPorts ports{server->poster(), server->fatal_handler(),
                   [&loop] { return std::make_unique<LogRunner>(loop); }};
   auto disk = start_up(options, restart, encryption, loop, std::move(ports), manager, logging);
@@ -85,14 +85,14 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
 Server::Server(const Options& options, const PortEncryption& encryption, net::EventLoop& loop,
                Logging& logging, Callback<void(int)> ended)
     : options_(options),
-      memory_(choose_memory_budget(options.max_memory, read_system_memory())),
       encryption_(encryption),
       loop_(loop),
       logging_(logging),
+      memory_(plan_memory(choose_memory_budget(options.max_memory, read_system_memory()),
+                          options.max_connections, options.requests.frame_bytes())),
       ended_(std::move(ended)),
       node_loop_(loop),
-      buffer_budgets_(loop, logging,
-                      buffer_limits(memory_.limit.process_bytes, options.requests.frame_bytes())),
+      buffer_budgets_(loop, logging, memory_.most),
       connections_(loop, options.handshake_timeout, logging, &buffer_budgets_),
       page_readers_(loop, options.handshake_timeout, logging, &buffer_budgets_),
       tasks_(*this) {}
@@ -112,9 +112,8 @@ Result<void> Server::take_client_ports() {
   const std::size_t of_dns =
       options_.dns.listen.empty() ? 0 : std::min(DnsPorts::kMaxConnections, descriptors / 2);
   max_probes_ = probe_connections(descriptors - of_dns);
-  const std::size_t wanted =
-      options_.max_connections != 0 ? options_.max_connections : default_max_connections(memory_);
-  to_clients_.max_connections = client_connections(wanted, descriptors - of_dns - max_probes_);
+  memory_.most.connections = client_connections(memory_.most.connections, descriptors - of_dns - max_probes_);
+  to_clients_.max_connections = memory_.most.connections;
   to_clients_.encryption = encryption_.clients;
   auto listeners = listen_on(options_.listen, loop_, to_clients_,
                              [this](net::Socket socket) { accept(std::move(socket)); });
@@ -150,7 +149,7 @@ Result<void> Server::take_ports() {
   peer_options.self = {disk_.identity.cluster, disk_.identity.member, disk_.identity.name, client_endpoint_};
   peer_options.self.peer_address = peer_address();
   peer_options.self.is_founder = is_founder(disk_.identity);
-  peer_options.self.memory = memory_.limit;
+  peer_options.self.memory = memory_.budget.limit;
   peer_options.listen = options_.peer_listen;
   peer_options.self.member_pattern = options_.automatic.address;
   peer_options.hints = configured_addresses(options_);
@@ -213,7 +212,7 @@ Result<void> Server::make_node(const Restart& restart) {
   node_options.history = options_.history;
   node_options.last_known_age = options_.last_known_age;
   node_options.checkpoint_interval = options_.checkpoint_interval;
-  apply_memory_budget(memory_, node_options);
+  apply_memory_plan(memory_, node_options);
   node_options.wall_clock = unix_time;
   node_options.earliest_wall_time = kEarliestWallTime.time_since_epoch();
   node_options.busy_until = [this](Instant now) {
@@ -261,7 +260,6 @@ void Server::make_api_server() {
   api_server_->context().server.traffic = &transport_->traffic();
   api_server_->context().server.buffer_use = [this] { return buffer_budgets_.use(); };
   api_server_->context().server.has_user_metrics = options_.metrics_users;
-  api_server_->context().watch_budget.set_limit(watch_budget_bytes(memory_));
   api_server_->context().member_pattern = member_pattern(options_);
   api_server_->protocols().consul = {.datacenter = options_.consul.datacenter,
                                      .user = options_.consul.user,
@@ -296,7 +294,8 @@ void Server::start_load_monitor() {
   rpc::Overload& overload = api_server_->protocols().overload;
   overload.set_connections([this] { return to_clients_.count->value(); }, to_clients_.max_connections);
   memory_release_ = std::make_unique<MemoryRelease>(*node_, *disk_.checkpoint);
-  client_monitor_ = std::make_unique<ClientMonitor>(api_server_->context(), connections_, logging_);
+  client_monitor_ = std::make_unique<ClientMonitor>(api_server_->context(), connections_, *to_clients_.count,
+                                                    buffer_budgets_, memory_, logging_);
   api_server_->context().server.closed_idle_connections = &client_monitor_->closed_connections();
   load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_, *memory_release_,
                                                 *client_monitor_);
@@ -326,9 +325,9 @@ void Server::start() {
                   {"peer_listen", transport_->endpoint().to_string()},
                   {"members", node_->membership().voters.size()}});
   logging_.write(LogLevel::kInfo, "memory_limit",
-                 {{"limit_bytes", memory_.limit.process_bytes},
-                  {"source", memory_.source},
-                  {"quota_bytes", memory_.limit.quota_bytes}});
+                 {{"limit_bytes", memory_.budget.limit.process_bytes},
+                  {"source", memory_.budget.source},
+                  {"quota_bytes", memory_.budget.limit.quota_bytes}});
   if (!page_listeners_.empty()) {
     logging_.write(LogLevel::kInfo, "serving_pages",
                    {{"name", name()}, {"listen", to_text(addresses_of(page_listeners_))}});

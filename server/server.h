@@ -27,7 +27,7 @@
 #include "server/logging.h"
 #include "server/loop.h"
 #include "server/membership_runner.h"
-#include "server/memory_budget.h"
+#include "server/memory_plan.h"
 #include "server/memory_release.h"
 #include "server/options/options.h"
 #include "server/options/refusals.h"
@@ -133,12 +133,12 @@ class Server final : private kj::TaskSet::ErrorHandler {
 
   // Constant after construction.
   const Options options_;
-  const MemoryBudget memory_;
   const PortEncryption encryption_;
   net::EventLoop& loop_;
   Logging& logging_;
 
   // The loop's. In the order in which they lean on each other: destroyed from the last.
+  MemoryPlan memory_;
   Callback<void(int)> ended_;
   bool started_ = false;
   bool ready_ = false;

@@ -30,22 +30,34 @@ std::string counted(std::size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
+/// Whether the other voters could not take over this member's clients, if their load is the same. If this is
+/// false on every member, the cluster can absorb the restart of any member.
+bool overflows_at_restart(const node::Node& node, std::uint64_t used, std::uint64_t capacity) {
+  const std::size_t voters = node.membership().voters.size();
+  return capacity != 0 && voters > 2 && used > capacity / voters * (voters - 1);
+}
+
 void check_member(const MemberInfo& member, Warnings& found) {
-  const Overload& overload = member.overload;
-  if (is_close(overload.connections(), overload.connection_limit())) {
-    found.push_back(
-        {"many_connections",
-         "has " + std::to_string(overload.connections()) + " of at most " +
-             std::to_string(overload.connection_limit()) +
-             " client connections; find their users with holdfast top, or raise --max-connections"});
-  }
+  const auto check = [&](const char* name, bool is_near, bool overflows, const std::string& use,
+                         const char* option) {
+    if (!is_near && !overflows) return;
+    const char* const effect =
+        overflows ? "; at this load, the other members could not absorb a restart" : "";
+    found.push_back({name, use + effect + "; find their users with holdfast top, or raise " + option});
+  };
+  const std::size_t connections = member.overload.connections();
+  const std::size_t limit = member.overload.connection_limit();
+  check("many_connections", is_close(connections, limit),
+        overflows_at_restart(member.node, connections, limit - limit / 10),
+        "has " + std::to_string(connections) + " of at most " + std::to_string(limit) + " client connections",
+        "--max-connections and --max-memory");
   const WatchBudget& watches = member.watch_budget;
-  if (is_close(watches.used_bytes(), watches.limit_bytes() - watches.limit_bytes() / 5)) {
-    found.push_back(
-        {"many_watches",
-         "its watches use " + size_text(watches.used_bytes()) + " of " + size_text(watches.limit_bytes()) +
-             ", of which one account gets 80%; find their users with holdfast top, or raise --max-memory"});
-  }
+  const std::size_t per_account = watches.limit_bytes() - watches.limit_bytes() / 5;
+  check("many_watches", is_close(watches.used_bytes(), per_account),
+        overflows_at_restart(member.node, watches.used_bytes(), per_account),
+        "its watches use " + size_text(watches.used_bytes()) + " of " + size_text(watches.limit_bytes()) +
+            ", of which one account gets 80%",
+        "--max-memory");
 }
 
 void check_tokens(const MemberInfo& member, Instant now, Warnings& found) {

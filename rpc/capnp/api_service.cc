@@ -24,36 +24,40 @@ class Bootstrap final : public schema::Holdfast::Server {
       : connection_(kj::mv(connection)), reach_(reach) {}
 
  private:
+  // The RPC system can keep these results until the connection ends, and their default size is 8 KiB.
+  static constexpr capnp::MessageSize kOneCapability{4, 1};
+
   kj::Promise<void> leases(LeasesContext context) override {
-    context.getResults().setLeases(service<schema::Leases>(*connection_, reach_));
+    context.getResults(kOneCapability).setLeases(service<schema::Leases>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> config(ConfigContext context) override {
-    context.getResults().setConfig(service<schema::Config>(*connection_, reach_));
+    context.getResults(kOneCapability).setConfig(service<schema::Config>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> registry(RegistryContext context) override {
-    context.getResults().setRegistry(service<schema::Registry>(*connection_, reach_));
+    context.getResults(kOneCapability).setRegistry(service<schema::Registry>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> locks(LocksContext context) override {
-    context.getResults().setLocks(service<schema::Locks>(*connection_, reach_));
+    context.getResults(kOneCapability).setLocks(service<schema::Locks>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> cluster(ClusterContext context) override {
-    context.getResults().setCluster(service<schema::Cluster>(*connection_, reach_));
+    context.getResults(kOneCapability).setCluster(service<schema::Cluster>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> auth(AuthContext context) override {
-    context.getResults().setAuth(service<schema::Auth>(*connection_, reach_));
+    context.getResults(kOneCapability).setAuth(service<schema::Auth>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> events(EventsContext context) override {
-    context.getResults().setEvents(service<schema::Events>(*connection_, reach_));
+    context.getResults(kOneCapability).setEvents(service<schema::Events>(*connection_, reach_));
     return kj::READY_NOW;
   }
   kj::Promise<void> here(HereContext context) override {
-    context.getResults().setHoldfast(kj::heap<Bootstrap>(kj::addRef(*connection_), Reach::kThisMember));
+    context.getResults(kOneCapability)
+        .setHoldfast(kj::heap<Bootstrap>(kj::addRef(*connection_), Reach::kThisMember));
     return kj::READY_NOW;
   }
 

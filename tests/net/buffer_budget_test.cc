@@ -62,6 +62,14 @@ FramedStream::Frame zeroed_frame(std::size_t bytes) {
 
 }  // namespace
 
+TEST_CASE_METHOD(Budgeted, "lowering the limit evicts the largest account") {
+  hold("small", kMiB);
+  hold("large", 3 * kMiB);
+  budget.set_limit(2 * kMiB);
+  await_eviction();
+  CHECK(evicted == Names{"large"});
+}
+
 TEST_CASE("a buffer budget evicts the largest accounts in a later task and warns once") {
   Budgeted world;
   world.hold("small", kMiB);

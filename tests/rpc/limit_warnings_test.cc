@@ -30,26 +30,28 @@ struct WarnedGates : Gates {
 TEST_CASE_METHOD(WarnedGates,
                  "a limit that is close appears in the status, and is logged when it starts and ends") {
   follower().context.overload.set_connections([this] { return connections; }, 100);
-  connections = 79;
+  connections = 60;
   CHECK(warnings(follower()).empty());
-  for (connections = 80; connections < 83; ++connections) CHECK(warnings(follower()) == "many_connections");
+  for (connections = 61; connections < 83; ++connections) CHECK(warnings(follower()) == "many_connections");
   const auto status = answer_to<MemberStatus>(follower(), "", OwnStatus{});
   CHECK(status.conditions.empty());
   CHECK(status.warnings.at(0).name == "many_connections");
-  connections = 79;
+  connections = 60;
   CHECK(warnings(follower()).empty());
   REQUIRE(log.lines.size() == 2);
-  CHECK_THAT(log.lines[0], Catch::StartsWith("limit_near many_connections has 80 of at most 100"));
+  CHECK_THAT(log.lines[0], Catch::StartsWith("limit_near many_connections has 61 of at most 100"));
   CHECK(log.lines[1] == "limit_cleared many_connections");
 }
 
-TEST_CASE_METHOD(WarnedGates, "the warning about watches starts at 64% of their budget") {
+TEST_CASE_METHOD(WarnedGates,
+                 "the warning about watches starts when two members could not hold those of three") {
   const auto watch = begin(leader(), showing(leader(), log_in()), WatchKeys{{kGet.range, {}}});
   WatchBudget& budget = leader().context.watch_budget;
-  budget.set_limit(budget.used_bytes() * 100 / 63);
+  budget.set_limit(budget.used_bytes() * 100 / 52);
   CHECK(warnings(leader()).empty());
-  budget.set_limit(budget.used_bytes() * 100 / 65);
+  budget.set_limit(budget.used_bytes() * 100 / 54);
   CHECK(warnings(leader()) == "many_watches");
+  CHECK_THAT(log.lines.at(0), Catch::Contains("could not absorb a restart"));
 }
 
 TEST_CASE_METHOD(WarnedGates,

@@ -1,5 +1,6 @@
 #include "server/memory_budget.h"
 
+#include "base/limits.h"
 #include "tests/catch.h"
 #include "tests/server/scratch.h"
 
@@ -63,32 +64,7 @@ TEST_CASE("the option max-memory overrides the limits of the system, and 0 disab
   CHECK(choose_memory_budget(16'000 * kMiB, system).limit.process_bytes == 16'000 * kMiB);
   // Repeating a resource limit does not make its reserved address space usable.
   CHECK(choose_memory_budget(1000 * kMiB, system).limit == choose_memory_budget({}, system).limit);
-
-  const MemoryBudget none = choose_memory_budget(0, system);
-  node::Options options;
-  apply_memory_budget(none, options);
-  CHECK(options.bounds.memory == MemoryLimit{});
-  CHECK(options.bounds.checkpoint_backlog_bytes == SIZE_MAX);
-  CHECK(page_cache_bytes(none) == 0);
-  CHECK(watch_budget_bytes(none) == 0);
-}
-
-TEST_CASE("the default connection limit follows the memory limit") {
-  CHECK(default_max_connections(choose_memory_budget(1024 * kMiB, {})) == 16'384);
-  CHECK(default_max_connections(choose_memory_budget(16 * kMiB, {})) == 2048);
-  CHECK(default_max_connections({}) == SIZE_MAX);
-}
-
-TEST_CASE("two states at the highest threshold and the buffers fit into the memory limit") {
-  for (std::uint64_t limit = 100 * kMiB; limit < 1'000'000 * kMiB; limit *= 2) {
-    node::Options options;
-    apply_memory_budget(choose_memory_budget(limit, {}), options);
-    const std::uint64_t quota = options.bounds.memory.quota_bytes;
-    CHECK(quota > limit / 8);
-    CHECK(options.bounds.proposal_bytes >= limits::kMaxEntryBytes);
-    CHECK(options.bounds.proposal_bytes < limit / 6);
-    CHECK(quota * 24 / 10 + 2 * options.bounds.checkpoint_backlog_bytes < limit);
-  }
+  CHECK(choose_memory_budget(0, system).limit == MemoryLimit{});
 }
 
 }  // namespace
