@@ -103,8 +103,13 @@ std::string token_warnings(const std::vector<client::TokenUse>& tokens) {
   return text;
 }
 
+std::string memory_hint(const std::vector<client::ClientUse>& accounts) {
+  if (std::ranges::find(accounts, "memory", &client::ClientUse::resource) == accounts.end()) return "";
+  return "Memory is low because of stored data, which has no account. Find its prefix with holdfast usage.\n";
+}
+
 std::string top_text(const client::ClientReport& report, bool with_addresses) {
-  std::vector<std::string> sections = {client_table(report.accounts, false),
+  std::vector<std::string> sections = {client_table(report.accounts, false) + memory_hint(report.accounts),
                                        with_addresses ? client_table(report.addresses, true) : "",
                                        busy_prefix_table(report.prefixes), token_warnings(report.tokens)};
   std::erase(sections, "");

@@ -68,6 +68,11 @@ Result<std::uint64_t> Client::compact(std::uint64_t revision) {
       [revision](sdk::Engine& engine) { return sdk::compact(engine, revision); }, holdfast::Errc::kUnknown);
 }
 
+Result<DryRunResult> Client::dry_run(const Transaction& transaction, const DryRunResult::Growth& earlier) {
+  return impl_->runtime->run<DryRunResult>(
+      [transaction, earlier](sdk::Engine& engine) { return sdk::dry_run(engine, transaction, earlier); });
+}
+
 Result<TransactionResult> Client::transact(const Transaction& transaction) {
   return impl_->runtime->run<TransactionResult>(
       [transaction](sdk::Engine& engine) mutable { return sdk::transact(engine, std::move(transaction)); },

@@ -19,14 +19,20 @@ std::size_t memory_bytes(std::size_t key_bytes, std::size_t value_bytes, bool ha
          (has_lease ? kAttachmentBytes + key_bytes : 0);
 }
 
+std::size_t deleted_key_bytes(std::size_t key_bytes) { return kDeletedKeyBytes + 2 * key_bytes; }
+
 std::size_t memory_bytes(const KeyValue& key) {
   const std::size_t key_bytes = key.key().size();
-  if (!key.is_put()) return kDeletedKeyBytes + 2 * key_bytes;
+  if (!key.is_put()) return deleted_key_bytes(key_bytes);
   return memory_bytes(key_bytes, key.text_bytes() - key_bytes, bool(key.lease())) - uncounted_bytes(key);
 }
 
 std::size_t memory_bytes(const KeyHistory& history) {
   return history.empty() ? 0 : kHistoryBytes + kHistoryStepBytes * history.size();
+}
+
+std::size_t next_change_bytes(const KeyHistory& history) {
+  return history.empty() ? kHistoryBytes + 2 * kHistoryStepBytes : kHistoryStepBytes;
 }
 
 }  // namespace holdfast::config

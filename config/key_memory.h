@@ -23,7 +23,10 @@ inline std::size_t uncounted_bytes(const KeyValue& key) {
 std::size_t memory_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease);
 /// A live key, or the row that a deleted key keeps until its history is compacted.
 std::size_t memory_bytes(const KeyValue& key);
+std::size_t deleted_key_bytes(std::size_t key_bytes);
 std::size_t memory_bytes(const KeyHistory& history);
+/// The most that one more change adds to this history.
+std::size_t next_change_bytes(const KeyHistory& history);
 
 /// What each change adds to the history of its key.
 constexpr std::size_t kHistoryStepBytes = 12;

@@ -71,10 +71,11 @@ void DiskGuard::space_changed(Space space, Instant now) {
   transfer_for_space(now);
 }
 
-Result<void> DiskGuard::admit(const state::Command& command) const {
+Result<void> DiskGuard::admit(const state::Command& command, const NetEffect* net) const {
   const DiskSpace left = driver_.disk_space();
   if (left == DiskSpace::kEnough || HOLDFAST_SEEDED_BUG(low_space_takes_writes)) return {};
-  const DiskSpace needed = space_for(command.operation, machine_);
+  const DiskSpace needed =
+      net != nullptr && net->mostly_deletes() ? DiskSpace::kReserve : space_for(command.operation, machine_);
   if (left >= needed) return {};
   // A rejection would tell the client that its first attempt had no effect.
   if (left != DiskSpace::kNone && machine_.remembers(command.stamp)) return {};

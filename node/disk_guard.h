@@ -4,6 +4,7 @@
 #include "node/checkpoint/checkpoint_repair.h"
 #include "node/checkpoint/snapshot_sender.h"
 #include "node/driver.h"
+#include "node/memory/net_effect.h"
 #include "node/options.h"
 #include "node/ports/storage_use.h"
 #include "node/shutdown.h"
@@ -29,8 +30,9 @@ class DiskGuard {
   /// Of this member's disk.
   const Space& space() const { return space_; }
   void space_changed(Space space, Instant now);
+  /// `net`: if not null, a command that mostly deletes counts as a delete.
   /// Errors: kDiskFull; kUnavailable during a leadership transfer.
-  Result<void> admit(const state::Command& command) const;
+  Result<void> admit(const state::Command& command, const NetEffect* net) const;
 
   void start_leading(Instant now) { next_transfer_ = space_.left == raft::DiskSpace::kEnough ? kNever : now; }
   void stop_leading() { next_transfer_ = kNever; }

@@ -30,6 +30,10 @@ void Node::propose(state::Operation operation, state::Stamp stamp, Duration time
                    Callback<void(state::Reply)> done, std::optional<state::Author> author) {
   impl_->propose({stamp, {}, std::move(operation), {}, std::move(author)}, timeout, std::move(done));
 }
+Result<DryRun> Node::dry_run(state::Transaction transaction, std::optional<state::Author> author,
+                             const Growth& earlier) {
+  return impl_->dry_run({{}, {}, std::move(transaction), {}, std::move(author)}, earlier);
+}
 void Node::linearizable_read(Duration timeout, Callback<void(Result<void>)> ready) {
   impl_->linearizable_read(timeout, std::move(ready));
 }

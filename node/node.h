@@ -14,6 +14,7 @@
 #include "node/bounds.h"
 #include "node/condition.h"
 #include "node/counters.h"
+#include "node/dry_run.h"
 #include "node/freshness.h"
 #include "node/grants.h"
 #include "node/history/history_limits.h"
@@ -84,6 +85,10 @@ class Node {
   /// was lost, before its fate was known); or the machine's own.
   void propose(state::Operation operation, state::Stamp stamp, Duration timeout,
                Callback<void(state::Reply)> done, std::optional<state::Author> author = {});
+  /// Runs the checks of propose(), as if the state had grown by `earlier`, and proposes nothing.
+  /// Errors: those with which propose() would reject the transaction, except for DryRun::violations.
+  Result<DryRun> dry_run(state::Transaction transaction, std::optional<state::Author> author,
+                         const Growth& earlier);
   /// `ready` runs when a linearizable read may look at machine(). On any member: a follower asks its leader,
   /// and waits until it has applied as much.
   /// Errors: kNotLeader (nobody leads who is heard of), kUnavailable (not confirmed in time), kStopping.

@@ -46,28 +46,6 @@ bool is_log_full(const Driver& driver, const Bounds& bounds) {
          driver.disk_space() == raft::DiskSpace::kEnough;
 }
 
-/// The leases that an operation ends. They must not be renewed until the operation is decided.
-std::vector<LeaseId> ends_of(const state::Operation& operation) {
-  if (const auto* revoke = std::get_if<state::RevokeLease>(&operation)) return {revoke->lease};
-  if (const auto* end = std::get_if<state::EndLeases>(&operation)) return end->leases;
-  if (const auto* revoke = std::get_if<state::RevokeLeases>(&operation)) return revoke->leases;
-  return {};
-}
-
-/// Members of the first release accept only smaller entries.
-Result<void> check_entry(std::size_t bytes, std::uint16_t feature_level) {
-  if (feature_level >= state::level::kSecondRelease || bytes <= limits::kMaxEntryBytesOfFirstRelease)
-    return {};
-  return fail(Errc::kLimitExceeded, "the request needs " + std::to_string(bytes) +
-                                        " bytes in the log, but the limit is " +
-                                        std::to_string(limits::kMaxEntryBytesOfFirstRelease) +
-                                        " until all members run this version");
-}
-
-Error new_leader_error() {
-  return {Errc::kUnavailable, "the new leader is catching up with its log; try again"};
-}
-
 }  // namespace
 
 Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
@@ -270,17 +248,6 @@ void Node::Impl::report_overload(milliseconds busy) {
 
 // --- Calls of clients ---
 
-void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::Done done) {
-  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
-  if (Result<void> valid = state::validate(command.operation); !valid) return done(fail(valid.error()));
-  if (!is_leader()) return done(fail(directory_.not_leader()));
-  if (Result<void> fits = disk_.admit(command); !fits) return done(fail(fits.error()));
-  if (awaits_users() || (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision))) {
-    return done(fail(Errc::kUnavailable, "this new cluster is still initializing; try again"));
-  }
-  if (Result<void> queued = enqueue(command, timeout, done); !queued) done(fail(queued.error()));
-}
-
 void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
   if (HOLDFAST_SEEDED_BUG(read_without_asking) && is_serving_leader_) return ready({});
   if (shutdown_.has_begun()) return ready(fail(Shutdown::error()));
@@ -375,55 +342,6 @@ void Node::Impl::propose_duty(state::Operation operation, Callback<void()> settl
   state::Command command{{}, {}, std::move(operation)};
   const Result<void> queued = enqueue(command, std::nullopt, done);
   INVARIANT(queued, "what a leader proposes itself is bounded in batches that fit an entry");
-}
-
-/// Stamps, encodes and queues the command. `done` is moved from only on success. The leader's own commands
-/// have no timeout, and the limits do not apply to them.
-Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration> timeout,
-                                 Proposals::Done& done) {
-  const state::Operation& operation = command.operation;
-  if (auto allowed = state::check_level(state::level_of(operation), machine_->feature_level()); !allowed) {
-    return allowed;
-  }
-  Result<RuleGuard::Reservation> guarded = rule_guard_.admit(command, is_serving_leader_);
-  if (!guarded) return fail(std::move(guarded.error()));
-  std::vector<LeaseId> ends = ends_of(operation);
-  first_commands_.queued(operation);
-  const Instant at = now();
-  command.time = cluster_time(at);
-  command.wall_time = wall_time();
-  Result<Blob> entry = state::encode(command);
-  if (!entry) return fail(entry.error());
-  if (Result<void> fits = check_entry(entry->size(), machine_->feature_level()); !fits) return fits;
-  const bool bounded = timeout.has_value();
-  std::size_t growth_bytes = 0;
-  using Reservation = std::shared_ptr<void>;
-  Result<Reservation> reservation;
-  if (bounded) {
-    if (Result<void> room = proposals_.has_room(entry->size()); !room) return room;
-    const bool is_stalled = checkpointer_.backlog() == Checkpointer::Backlog::kStalled;
-    const Result<std::size_t> admitted = memory_.admit(command, proposals_.growth_bytes(), is_stalled);
-    if (!admitted) return fail(rejection(command, admitted.error()));
-    growth_bytes = *admitted;
-    reservation = scope_quotas_.admit(command);
-    if (!reservation) return fail(rejection(command, reservation.error()));
-  }
-  if (*guarded) reservation = std::make_shared<std::pair<Reservation, Reservation>>(*guarded, *reservation);
-  // Otherwise start_leading() reports them.
-  if (is_serving_leader_) {
-    for (LeaseId lease : ends) lease_clock_.end_proposed(lease);
-  }
-  const Instant deadline = bounded ? deadline_of(*timeout, at) : kNever;
-  proposals_.add(std::move(*entry), deadline, std::move(ends), std::move(done), bounded, growth_bytes,
-                 *std::move(reservation));
-  post_flush();
-  return {};
-}
-
-/// Until a new leader has applied the entries of earlier terms, it cannot recognize the retry of a write.
-Error Node::Impl::rejection(const state::Command& command, Error error) const {
-  if (is_serving_leader_ || !command.stamp.session) return error;
-  return new_leader_error();
 }
 
 void Node::Impl::post_flush() {

@@ -51,6 +51,7 @@ class Node::Impl final : public DriverListener {
 
   // Calls of clients.
   void propose(state::Command&& command, Duration timeout, Proposals::Done done);
+  Result<DryRun> dry_run(state::Command command, const Growth& earlier);
   void linearizable_read(Duration timeout, Reads::Ready ready);
   void keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
                   KeepAlives::Done done);
@@ -62,8 +63,10 @@ class Node::Impl final : public DriverListener {
 
   // Into the log.
   void propose_duty(state::Operation operation, Callback<void()> settled);
-  Result<void> enqueue(state::Command& command, std::optional<Duration> timeout, Proposals::Done& done);
+  Result<void> enqueue(state::Command& command, std::optional<Duration> timeout, Proposals::Done& done,
+                       const NetEffect* net = nullptr);
   Error rejection(const state::Command& command, Error error) const;
+  static Error new_leader_error();
   void post_flush();
   void flush();
   void proposals_accepted(raft::Accepted where) override { proposals_.accepted(where); }
@@ -150,10 +153,11 @@ class Node::Impl final : public DriverListener {
   LeaseClock lease_clock_;
   ClusterClock cluster_clock_;
   WallClock wall_clock_;
-  ScopeQuotas scope_quotas_{*machine_};
+  Credits credits_;
+  ScopeQuotas scope_quotas_{*machine_, credits_};
   RuleGuard rule_guard_{*machine_};
   Proposals proposals_;
-  MemoryQuota memory_{options_.name, options_.bounds.memory, *machine_, ports_.logging};
+  MemoryQuota memory_{options_.name, options_.bounds.memory, *machine_, credits_, ports_.logging};
   FirstCommands first_commands_;
   Reads reads_;
   KeepAlives keep_alives_{lease_clock_, counters_.leases_renewed};

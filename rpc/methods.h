@@ -35,7 +35,7 @@ namespace holdfast::rpc {
 using Request = std::variant<
     // Keys
     config::Put, DeleteRange, GetRange, Compact, Transact, ListChanges, FindRevision, BrowseKeys, SearchKeys,
-    WatchKeys, HashKeys, state::SetRule, state::RemoveRule, ListRules,
+    WatchKeys, HashKeys, state::SetRule, state::RemoveRule, ListRules, DryRunTransaction,
     // Leases
     state::GrantLease, state::RevokeLease, KeepAlive, ShowLease, ListLeases, ListLeaseIds, ListLocalLeaseIds,
     ListAttachedKeys, state::RevokeLeases,

@@ -333,6 +333,34 @@ interface Config {
   # - prefix: Lists only the rules that apply to a key with this prefix. Empty lists all rules.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
+  dryRun @13 (call :Call, transaction :Transaction, earlier :List(Growth)) -> (outcome :Outcome(Verdict));
+  # Checks a transaction against permissions, limits, rules, quotas and disk space, and writes nothing. The request fails as
+  # `transact` would, except that the steps of `then` that violate a rule are listed. Comparisons and leases are not evaluated.
+  # - transaction: Required. The transaction to check.
+  # - earlier: For a change in several transactions with separate keys, the `growth` from the dry run of the previous one.
+
+  struct Verdict {
+    # The result of a dry run. The leader would accept the transaction only if there are no violations.
+
+    violations @0 :List(Violation); # The steps that a rule forbids. If there are any, the quotas were not checked.
+    growth @1 :List(Growth);        # The effect of the steps of `then`, added to `earlier`.
+  }
+
+  struct Violation {
+    # A step that a rule forbids.
+
+    step @0 :UInt32;                # The position of the step in `then`, starting at 0.
+    message @1 :Text;               # Names the key and the rule. Empty after the first 20 violations.
+  }
+
+  struct Growth {
+    # The estimated effect of writes on one quota.
+
+    quota @0 :Text;                 # The name of the quota. Empty for the cluster's memory quota.
+    addedBytes @1 :UInt64;          # The net increase of the use, or 0.
+    freedBytes @2 :UInt64;          # The net decrease of the use, or 0.
+  }
+
   struct Rule {
     # A restriction on the writes of a range of keys. The ranges of two rules must be nested or separate.
 
@@ -1342,7 +1370,8 @@ interface Cluster {
     address @1 :Text;               # The client's IP address, "dns", "(other)" or "(unknown)". Empty for a user's account.
     load @2 :UInt32;                # The largest share of any one resource of a member, in millionths.
     resource @3 :Text;
-    # The resource with that share: "requests", "time", "bytes", "connections", "watches", "leases" or "logins".
+    # The resource with that share: "requests", "time", "bytes", "connections", "watches", "leases" or "logins". While
+    # stored data fills the memory, an extra account with an address such as "(keys)" has the resource "memory".
     requestsPerMinute @4 :UInt64;   # The rate of requests.
     rejectedPerMinute @5 :UInt64;   # The rate of requests that a quota or an overload rejected.
     failedLoginsPerMinute @6 :UInt64;  # The rate of logins with a wrong password.
@@ -1543,6 +1572,8 @@ interface Cluster {
     limit @0 :UInt64;               # The member's `--max-memory` in bytes. 0 means no limit.
     quota @1 :UInt64;               # The bytes that the state may use on every member. 0 means no limit.
     state @2 :UInt64;               # The bytes that the state uses.
+    watches @3 :UInt64;             # The bytes that the member's watches use.
+    watchBudget @4 :UInt64;         # The bytes that its watches may use. 0 without a limit, and for older versions.
   }
 
   struct Condition {

@@ -6,6 +6,7 @@
 
 #include "client/calls/config_requests.h"
 #include "client/calls/wire.h"
+#include "schema/dry_run.h"
 
 namespace holdfast::sdk {
 
@@ -110,6 +111,19 @@ kj::Promise<Result<client::TransactionResult>> transact(Engine& engine, client::
         attempt.fill(request.initCall());
         fill(request.initTransaction(), transaction);
         return ask_for_outcome<client::TransactionResult>(kj::mv(request), read_transacted);
+      });
+}
+
+kj::Promise<Result<client::DryRunResult>> dry_run(Engine& engine, client::Transaction transaction,
+                                                  client::DryRunResult::Growth earlier) {
+  return engine.caller().call<client::DryRunResult>(
+      {"check a transaction", session::Repeat::kRead, engine.call_deadline()},
+      [transaction = std::move(transaction), earlier = std::move(earlier)](const Attempt& attempt) {
+        auto request = attempt.link.config().dryRunRequest();
+        attempt.fill(request.initCall());
+        fill(request.initTransaction(), transaction);
+        write_growth(earlier, request.initEarlier(static_cast<unsigned>(earlier.size())));
+        return ask_for_outcome<client::DryRunResult>(kj::mv(request), read_dry_run<client::DryRunResult>);
       });
 }
 

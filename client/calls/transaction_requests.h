@@ -10,5 +10,7 @@
 namespace holdfast::sdk {
 
 kj::Promise<Result<client::TransactionResult>> transact(Engine& engine, client::Transaction transaction);
+kj::Promise<Result<client::DryRunResult>> dry_run(Engine& engine, client::Transaction transaction,
+                                                  client::DryRunResult::Growth earlier);
 
 }  // namespace holdfast::sdk

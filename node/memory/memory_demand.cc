@@ -22,8 +22,10 @@ constexpr MemoryDemand kAlwaysAdmitted{MemoryPriority::kEssential, 0};
 /// Declares the demand of every operation, transaction step and catalog edit.
 class DemandEstimator {
  public:
-  DemandEstimator(const state::Tables& tables, const state::Command& command, std::vector<NamedDemand>* named)
+  DemandEstimator(const state::Tables& tables, const state::Command& command, const Credits& credits,
+                  std::vector<NamedDemand>* named)
       : tables_(tables),
+        credits_(credits),
         author_(command.author ? command.author->user : UserId()),
         now_(std::max(command.time, tables.time)),
         named_(named) {}
@@ -280,6 +282,7 @@ class DemandEstimator {
 
   MemoryDemand put_demand(const config::KeyValue* old, std::string_view key, std::size_t value_bytes,
                           bool has_lease, bool is_lock = false) const {
+    if (!is_lock && credits_.contains(key)) old = nullptr;
     const std::size_t key_bytes = key.size();
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
     const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease, tables_);
@@ -318,6 +321,7 @@ class DemandEstimator {
   }
 
   const state::Tables& tables_;
+  const Credits& credits_;
   const UserId author_;
   const ClusterTime now_;
   std::vector<NamedDemand>* const named_;
@@ -326,16 +330,24 @@ class DemandEstimator {
 }  // namespace
 
 std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
-                          const state::Tables& tables) {
+                          const state::Tables& tables, std::size_t user_bytes) {
   const bool is_large = value_bytes >= config::ConfigTable::kLargeValueBytes &&
                         tables.feature_level >= state::level::kLargeValues;
-  return config::memory_bytes(key_bytes, value_bytes, has_lease) -
+  return config::memory_bytes(key_bytes, value_bytes + user_bytes, has_lease) -
          (is_large ? config::uncounted_bytes(value_bytes) : 0);
 }
 
-MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables,
+MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables, const Credits& credits,
                            std::vector<NamedDemand>* named) {
-  return std::visit(DemandEstimator(tables, command, named), command.operation);
+  return std::visit(DemandEstimator(tables, command, credits, named), command.operation);
+}
+
+MemoryDemand memory_demand(const NetEffect& effect) {
+  const std::int64_t bytes = growth_of(effect.growth, kWholeState);
+  if (bytes <= 0) return kAlwaysAdmitted;
+  // Like an overwrite, a rename adds only history, which compaction frees.
+  return {effect.key_bytes > 0 ? MemoryPriority::kData : MemoryPriority::kUpkeep,
+          static_cast<std::size_t>(bytes)};
 }
 
 }  // namespace holdfast::node

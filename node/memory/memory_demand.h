@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/memory/net_effect.h"
 #include "state/command.h"
 #include "state/tables.h"
 
@@ -24,9 +25,9 @@ struct MemoryDemand {
   std::size_t bytes = 0;  ///< the estimated growth of the state, without the session's stored outcome
 };
 
-/// The estimate of a key that is written now.
+/// The estimate of a key that is written now. `user_bytes`: the length of the writer's name.
 std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
-                          const state::Tables& tables);
+                          const state::Tables& tables, std::size_t user_bytes = 0);
 
 /// The growth of one key, service or lock.
 struct NamedDemand {
@@ -38,8 +39,9 @@ struct NamedDemand {
   bool is_claim;
 };
 
-/// `named`: if not null, receives the growth of each name.
-MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables,
+/// Takes no credit for deletes. `named`: if not null, receives the growth of each name.
+MemoryDemand memory_demand(const state::Command& command, const state::Tables& tables, const Credits& credits,
                            std::vector<NamedDemand>* named = nullptr);
+MemoryDemand memory_demand(const NetEffect& effect);
 
 }  // namespace holdfast::node

@@ -43,6 +43,8 @@ constexpr std::size_t kShortLockNamesBytes = 256;
 constexpr std::size_t kGuaranteedLeases = 4;
 // While memory is low, the leases of each kind of an account may still use this much.
 constexpr std::uint64_t kLeaseAllowancePercent = 2;
+// From this size on, an account's leases are a cause of the shortage, and must leave room for new data.
+constexpr std::uint64_t kLeaseCausePercent = 10;
 
 /// The leases that the author's account has of the kind that a command adds.
 struct HeldLeases {
@@ -73,10 +75,20 @@ std::optional<HeldLeases> held_leases(const state::Command& command, const state
 
 }  // namespace
 
-MemoryQuota::MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, LogSink& logging)
+MemoryPart largest_part(const state::MemoryUse& use) {
+  const std::array parts = {MemoryPart{"keys", use.keys}, MemoryPart{"key history", use.history},
+                            MemoryPart{"services", use.services},
+                            MemoryPart{"locks", use.locks + use.lock_records},
+                            MemoryPart{"leases and logins", use.leases + use.sessions + use.auth, true}};
+  return std::ranges::max(parts, {}, &MemoryPart::bytes);
+}
+
+MemoryQuota::MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine,
+                         const Credits& credits, LogSink& logging)
     : name_(std::move(name)),
       own_(own),
       machine_(machine),
+      credits_(credits),
       logging_(logging),
       smallest_(own),
       smallest_member_(name_) {}
@@ -98,11 +110,11 @@ void MemoryQuota::membership_changed(const raft::Membership& membership) {
   }
 }
 
-Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_t pending_bytes,
-                                       bool is_stalled) const {
+Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetEffect* net,
+                                       std::int64_t pending_bytes, bool is_stalled) const {
   if (smallest_.quota_bytes == 0) return 0;
   const state::MemoryUse use = state::memory_use(machine_.tables());
-  const std::uint64_t used = use.total() + pending_bytes;
+  const std::uint64_t used = grown_by(use.total(), pending_bytes);
   // The most common write skips the lookup of its key while there is plenty of memory.
   if (const auto* const put = std::get_if<config::Put>(&command.operation); put != nullptr && !is_stalled) {
     const std::size_t bytes =
@@ -110,7 +122,8 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_
     if (used + bytes < percent(kWarningPercent)) return bytes;
   }
 
-  const MemoryDemand demand = memory_demand(command, machine_.tables());
+  const MemoryDemand demand =
+      net != nullptr ? memory_demand(*net) : memory_demand(command, machine_.tables(), credits_);
   if (demand.priority == MemoryPriority::kEssential) return demand.bytes;
   const Threshold& threshold = kThresholds.at(static_cast<std::size_t>(demand.priority));
   const std::optional<HeldLeases> held = held_leases(command, machine_.tables());
@@ -141,10 +154,13 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, std::size_
 }
 
 /// An account can take at most half of the memory that the others leave, so the largest account is rejected
-/// first.
+/// first. A small account shares the memory up to the threshold of claims, which other teams' keys cannot
+/// fill.
 bool MemoryQuota::exceeds_share(std::uint64_t held_bytes, std::uint64_t used) const {
-  return used >= percent(kWarningPercent) && held_bytes >= percent(kLeaseAllowancePercent) &&
-         used + held_bytes >= percent(100);
+  if (used < percent(kWarningPercent) || held_bytes < percent(kLeaseAllowancePercent)) return false;
+  const MemoryPriority spared =
+      held_bytes >= percent(kLeaseCausePercent) ? MemoryPriority::kData : MemoryPriority::kClaim;
+  return used + held_bytes >= percent(kThresholds.at(static_cast<std::size_t>(spared)).percent);
 }
 
 /// Runs and past holders outlive their clients, so they must not be able to fill the quota.
@@ -214,7 +230,12 @@ std::string MemoryQuota::advice(const state::MemoryUse& use) const {
       use.history >= percent(kMinHistoryPercent)
           ? "run holdfast compact to free " + size_text(use.history) + " of key history, "
           : "";
-  return compact + "find data to delete with holdfast usage, or raise --max-memory";
+  const MemoryPart largest = largest_part(use);
+  return std::string("the largest part is ") + largest.name + ", with " + size_text(largest.bytes) + "; " +
+         compact +
+         (largest.has_accounts ? "find their account with holdfast top"
+                               : "find data to delete with holdfast usage") +
+         ", or raise --max-memory";
 }
 
 }  // namespace holdfast::node

@@ -10,6 +10,7 @@
 #include "base/memory_limit.h"
 #include "base/result.h"
 #include "node/memory/memory_status.h"
+#include "node/memory/net_effect.h"
 #include "raft/types.h"
 #include "state/command.h"
 #include "state/machine.h"
@@ -22,21 +23,24 @@ namespace holdfast::node {
 ///     0 ------------ 80% ------------ 100% ------------ 110% ------------ 120% of the quota
 ///                    warning          rejects kData     and kClaim        and kUpkeep
 ///
-/// From the warning on, an account with many leases or logins gets no further ones.
+/// From the warning on, an account whose leases or logins fill the memory gets no further ones.
 ///
 /// Ref: docs/internals/design.md#memory
 class MemoryQuota {
  public:
-  MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, LogSink& logging);
+  MemoryQuota(std::string name, MemoryLimit own, const state::Machine& machine, const Credits& credits,
+              LogSink& logging);
 
   /// The limit is remembered while the member is down, so that the state still fits when the member returns.
   void member_connected(MemberId member, MemoryLimit limit, const raft::Membership& membership);
   void membership_changed(const raft::Membership& membership);
 
-  /// `pending_bytes`: the sum of the results for the commands that are not applied yet.
+  /// `net`: if not null, replaces the estimate of the command.
+  /// `pending_bytes`: the growth from the commands that are not applied yet.
   /// `is_stalled`: checkpoints have been unable to free the memory of earlier writes for some time.
   /// Returns: how much the command may add to the state. Errors: kDiskFull; kOverloaded if `is_stalled`.
-  Result<std::size_t> admit(const state::Command& command, std::size_t pending_bytes, bool is_stalled) const;
+  Result<std::size_t> admit(const state::Command& command, const NetEffect* net, std::int64_t pending_bytes,
+                            bool is_stalled) const;
 
   /// Notices large deletes, and logs when the warning begins and ends.
   void review();
@@ -58,6 +62,7 @@ class MemoryQuota {
   const std::string name_;
   const MemoryLimit own_;
   const state::Machine& machine_;
+  const Credits& credits_;
   LogSink& logging_;
 
   std::map<MemberId, MemoryLimit> others_;

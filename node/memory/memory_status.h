@@ -8,6 +8,14 @@
 
 namespace holdfast::node {
 
+/// One kind of data in the state.
+struct MemoryPart {
+  const char* name;
+  std::uint64_t bytes;
+  bool has_accounts = false;  ///< each item is charged to the account that created it
+};
+MemoryPart largest_part(const state::MemoryUse& use);
+
 struct MemoryStatus {
   std::uint64_t limit_bytes = 0;  ///< this member's --max-memory; 0: no limit
   std::uint64_t quota_bytes = 0;  ///< the smallest quota of all members; 0: no limit

@@ -2,13 +2,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "base/result.h"
+#include "node/memory/net_effect.h"
 #include "state/command.h"
 #include "state/machine.h"
 
@@ -25,19 +25,21 @@ class ScopeQuotas {
   /// Counts toward the quotas while it exists. Owner: the command's proposal.
   using Reservation = std::shared_ptr<void>;
 
-  explicit ScopeQuotas(const state::Machine& machine) : machine_(machine) {}
+  ScopeQuotas(const state::Machine& machine, const Credits& credits) : machine_(machine), credits_(credits) {}
 
+  /// `net`: if not null, replaces the estimate of the command. `assumed`: if not null, is added to the use.
   /// Returns: null if the command adds nothing to a quota. This object must outlive the result.
   /// Errors: kDiskFull, with Reason::kQuotaExceeded.
-  Result<Reservation> admit(const state::Command& command);
+  Result<Reservation> admit(const state::Command& command, const NetEffect* net,
+                            const Growth* assumed = nullptr);
 
  private:
-  using Growth = std::map<std::string, std::size_t>;  // by quota
-  using Write = std::pair<LeaseId, std::uint64_t>;    // a session and a sequence number
+  using Write = std::pair<LeaseId, std::uint64_t>;  // a session and a sequence number
 
   Reservation reserve(Growth growth, Write write);
 
   const state::Machine& machine_;
+  const Credits& credits_;
   Growth reserved_;
   std::multiset<Write> writes_;  // that have a reservation
 };

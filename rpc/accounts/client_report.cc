@@ -208,8 +208,15 @@ void add_replicated_use(ClientReport& report, const node::Node& node, const std:
   if (unattributed > 0) rows.push_back({.user = "", .address = kUnknownAddress, .leases = unattributed});
   if (!user.empty()) std::erase_if(rows, [&user](const ClientUse& row) { return row.user != user; });
   merge_rows(report.accounts, rows);
-  const std::uint64_t quota_bytes = node.memory().quota_bytes;
-  for (ClientUse& row : report.accounts) add_lease_load(row, quota_bytes);
+  const node::MemoryStatus memory = node.memory();
+  for (ClientUse& row : report.accounts) add_lease_load(row, memory.quota_bytes);
+
+  // Stored data belongs to no account. Without this row, the first account would appear to fill the memory.
+  const node::MemoryPart largest = node::largest_part(memory.use);
+  if (!memory.warning || largest.has_accounts || !user.empty()) return;
+  report.accounts.push_back({"", std::string("(") + largest.name + ")"});
+  raise_load(report.accounts.back(), "memory", static_cast<double>(largest.bytes),
+             static_cast<double>(memory.quota_bytes));
 }
 
 void rank_report(ClientReport& report, std::size_t limit) {

@@ -5,6 +5,7 @@
 #include "rpc/capnp/transaction_codec.h"
 #include "rpc/capnp/watch_methods.h"
 #include "rpc/wire_size.h"
+#include "schema/dry_run.h"
 #include "schema/fields.h"
 
 namespace holdfast::rpc {
@@ -81,6 +82,31 @@ struct TransactMethod : Translation<&Config::Client::transactRequest, Transact> 
     write_transacted(answer, ok);
   }
   static TransactionAnswer parse(Config::Transacted::Reader ok) { return read_transacted(ok); }
+};
+
+struct DryRunMethod : Translation<&Config::Client::dryRunRequest, DryRunTransaction> {
+  static Result<DryRunTransaction> read(Params::Reader params) {
+    const auto earlier = params.getEarlier();
+    if (auto few = state::check_count("the earlier growth", earlier.size(), "entries", state::kMaxQuotas + 1);
+        !few)
+      return fail(std::move(few.error()));
+    auto transact = read_transact(params.getTransaction());
+    if (!transact) return fail(std::move(transact.error()));
+    return DryRunTransaction{*std::move(transact), read_growth(earlier)};
+  }
+  static void write(const DryRunTransaction& request, Params::Builder params) {
+    write_transact(request.write, params.initTransaction());
+    write_growth(request.earlier, params.initEarlier(static_cast<unsigned>(request.earlier.size())));
+  }
+  static void fill(const node::DryRun& verdict, Config::Verdict::Builder ok) {
+    auto violations = ok.initViolations(static_cast<unsigned>(verdict.violations.size()));
+    for (unsigned i = 0; i < violations.size(); ++i) {
+      violations[i].setStep(verdict.violations[i].step);
+      violations[i].setMessage(as_text(verdict.violations[i].message));
+    }
+    write_growth(verdict.growth, ok.initGrowth(static_cast<unsigned>(verdict.growth.size())));
+  }
+  static node::DryRun parse(Config::Verdict::Reader ok) { return read_dry_run<node::DryRun>(ok); }
 };
 
 struct ChangesMethod : Translation<&Config::Client::changesRequest, ListChanges> {
@@ -168,15 +194,11 @@ struct SearchMethod : Translation<&Config::Client::searchRequest, SearchKeys, An
 }  // namespace
 
 std::vector<ApiMethod> config_methods() {
-  return {api_method<Config, PutMethod>("put"),
-          api_method<Config, GetMethod>("get"),
-          api_method<Config, DeleteMethod>("delete"),
-          api_method<Config, CompactMethod>("compact"),
-          api_method<Config, TransactMethod>("transact"),
-          api_method<Config, ChangesMethod>("changes"),
-          api_method<Config, RevisionAtMethod>("revisionAt"),
-          api_method<Config, BrowseMethod>("browse"),
-          api_method<Config, SearchMethod>("search"),
+  return {api_method<Config, PutMethod>("put"),           api_method<Config, GetMethod>("get"),
+          api_method<Config, DeleteMethod>("delete"),     api_method<Config, CompactMethod>("compact"),
+          api_method<Config, TransactMethod>("transact"), api_method<Config, DryRunMethod>("dryRun"),
+          api_method<Config, ChangesMethod>("changes"),   api_method<Config, RevisionAtMethod>("revisionAt"),
+          api_method<Config, BrowseMethod>("browse"),     api_method<Config, SearchMethod>("search"),
           local_method<Config>("watch", watch_config)};
 }
 

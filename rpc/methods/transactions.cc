@@ -269,4 +269,13 @@ void Transact::start(Loop& loop, node::Node& node, Proposer& proposer, Duration 
                                });
 }
 
+void DryRunTransaction::start(node::Node& node, Pending pending) const {
+  if (auto valid = check_reads(write); !valid) return pending.end(fail(std::move(valid.error())));
+  pending.schedule_response(kCostOfPage, [this, &node](Pending& scheduled) -> Result<Answer> {
+    auto verdict = node.dry_run(write.transaction, scheduled.author(), earlier);
+    if (!verdict) return fail(std::move(verdict.error()));
+    return Answer(*std::move(verdict));
+  });
+}
+
 }  // namespace holdfast::rpc

@@ -53,4 +53,20 @@ struct Transact {
   void start(Loop& loop, node::Node& node, Proposer& proposer, Duration within, Pending pending) const;
 };
 
+/// Asks the leader whether it would accept a transaction. This is not a field of Transact, because an older
+/// member would ignore the field and write.
+struct DryRunTransaction {
+  Transact write;
+  node::Growth earlier = {};
+
+  using Declaration = Declare<"dry_run", node::DryRun, level::kFirst, Limits::kRequestSize, Filter::kNone>;
+  Route route() const { return Route::read(AnsweredBy::kLeader); }
+  void add_uses(Uses& uses) const { write.add_uses(uses); }
+  AuditCategory audit_category() const { return AuditCategory::kRead; }
+  std::size_t content_bytes() const { return write.content_bytes(); }
+  Result<void> check_operations(std::size_t limit) const { return write.check_operations(limit); }
+  Result<void> validate() const { return write.validate(); }
+  void start(node::Node& node, Pending pending) const;
+};
+
 }  // namespace holdfast::rpc

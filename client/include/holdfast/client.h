@@ -60,6 +60,10 @@ class Client {
   /// Errors: kInvalidArgument, kLimitExceeded, kLeaseNotFound, kKeyNotFound (nothing to keep), kCompacted (of
   /// a get); then nothing changed. That comparisons do not hold is no error.
   Result<TransactionResult> transact(const Transaction& transaction);
+  /// Checks permissions, limits, rules, quotas and disk space, but no comparisons or leases, and writes
+  /// nothing. For a change in several transactions, pass the `growth` of the previous result as `earlier`.
+  /// Errors: those of transact(); kNotEnabled if the member or the leader runs 0.6.0 or older.
+  Result<DryRunResult> dry_run(const Transaction& transaction, const DryRunResult::Growth& earlier = {});
   /// Past changes, the newest first, each with what it replaced, back to where the history begins.
   Result<std::vector<WatchEvent>> history(std::string_view key, HistoryOptions options = {});
   /// The newest revision that was made at `time` or earlier, by the cluster's clock.

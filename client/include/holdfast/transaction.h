@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -108,6 +109,19 @@ struct TransactionResult {
   std::uint64_t revision = 0;          ///< of its changes; if it made none, the newest
   bool succeeded = false;              ///< all comparisons held
   std::vector<StepResult> steps = {};  ///< of the list that ran, in order
+};
+
+/// The cluster would accept the transaction only if there are no violations.
+struct DryRunResult {
+  /// The estimated change of each quota's use, in bytes. The empty name stands for the memory quota.
+  using Growth = std::map<std::string, std::int64_t>;
+  struct Violation {
+    std::uint32_t step = 0;  ///< an index into Transaction::then
+    std::string message;     ///< empty after the first 20 violations
+  };
+
+  std::vector<Violation> violations = {};  ///< the steps that a rule forbids
+  Growth growth = {};                      ///< includes the earlier transactions
 };
 
 }  // namespace holdfast::client
