@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/keys/change_check.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/guarded_write.h"
 #include "cli/keys/key_changes.h"
@@ -71,8 +72,7 @@ int diff(Context& context, const DiffArguments& arguments) {
   if (from->entries.empty() && to->entries.empty())
     complain(nothing_there(client, arguments.prefix, true, *from));
   const Difference difference = difference_between(arguments.prefix, *from, *to);
-  context.output.show([&] { return to_text(difference, context.output); },
-                      [&] { return to_json(difference); });
+  print_difference(context.output, difference);
   return kDone;
 }
 
@@ -127,6 +127,9 @@ int roll_back(Context& context, const RollbackArguments& arguments) {
   }
   if (auto checked = leave_out_ended_leases(client, difference.changes); !checked)
     return fail(checked.error());
+  if (arguments.prefix) {
+    if (auto checked = skip_protected_keys(client, difference); !checked) return fail(checked.error());
+  }
   return write_or_show(context, client, difference, arguments.write);
 }
 

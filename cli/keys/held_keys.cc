@@ -14,13 +14,15 @@ constexpr std::uint64_t kConsulSemaphoreFlags = 0xe0f69a2baa414de0;
 
 struct ReasonText {
   const char* name;
-  const char* owner;
+  const char* clause;
 };
 
 ReasonText text_of(HeldBy reason) {
-  if (reason == HeldBy::kSession) return {"session", "a Consul session"};
-  if (reason == HeldBy::kLockFlags) return {"lock_flags", "a Consul lock or semaphore"};
-  return {"lease", "a lease"};
+  if (reason == HeldBy::kNoDeleteRule) return {"no_delete", "a --no-delete rule protects"};
+  if (reason == HeldBy::kSession) return {"session", "belongs or belonged to a Consul session"};
+  if (reason == HeldBy::kLockFlags)
+    return {"lock_flags", "belongs or belonged to a Consul lock or semaphore"};
+  return {"lease", "belongs or belonged to a lease"};
 }
 
 }  // namespace
@@ -36,7 +38,7 @@ HeldBy held_by(const client::KeyValue* entry) {
 }
 
 std::string to_text(const SkippedKey& skipped) {
-  return printable(skipped.key) + ", which belongs or belonged to " + text_of(skipped.reason).owner;
+  return printable(skipped.key) + ", which " + text_of(skipped.reason).clause;
 }
 
 Json to_json(const SkippedKey& skipped) {

@@ -13,7 +13,8 @@ namespace holdfast::cli {
 constexpr const char* kIncludeHeldOption = "--include-held";
 
 /// Why a key counts as held. If several reasons apply, the greatest one is reported.
-enum class HeldBy : std::uint8_t { kNothing, kLease, kLockFlags, kSession };
+/// Only a SkippedKey has kNoDeleteRule, which --include-held does not override.
+enum class HeldBy : std::uint8_t { kNothing, kLease, kLockFlags, kSession, kNoDeleteRule };
 
 /// Recognizes the flags with which Consul's clients mark locks and semaphores, even while they are free.
 HeldBy held_by_flags(std::uint64_t flags);

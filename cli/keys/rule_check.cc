@@ -72,24 +72,18 @@ void print_violations(const std::vector<Violation>& violations) {
     complain("and " + std::to_string(violations.size() - kMaxShown) + " more");
 }
 
-client::Result<void> check_rules(client::Client& client, const std::vector<KeyChange>& changes) {
-  if (changes.empty()) return {};
-  const auto rules = client.rules(shared_prefix(changes.front().key, changes.back().key));
-  if (!rules && rules.error().code == client::Errc::kNotEnabled) return {};
+client::Result<client::DryRunResult> check_rules(client::Client& client, Changes changes) {
+  client::DryRunResult verdict;
+  const auto rules = client.rules(shared_prefix(changes.front().get().key, changes.back().get().key));
+  if (!rules && rules.error().code == client::Errc::kNotEnabled) return verdict;
   if (!rules) return tl::unexpected(rules.error());
   config::RuleTable table;
   fill_rule_table(table, *rules);
-  std::vector<Violation> violations;
-  for (const KeyChange& change : changes) {
-    if (const auto valid = check_change(table, change); !valid)
-      violations.push_back({change.key, valid.error().message});
+  for (std::uint32_t i = 0; i < changes.size(); ++i) {
+    if (const auto valid = check_change(table, changes[i]); !valid)
+      verdict.violations.push_back({i, valid.error().message});
   }
-  if (violations.empty()) return {};
-  print_violations(violations);
-  const std::string subject =
-      violations.size() == 1 ? "1 change violates" : std::to_string(violations.size()) + " changes violate";
-  return tl::unexpected(
-      client::Error{client::Errc::kInvalidArgument, subject + " a rule; no keys were changed"});
+  return verdict;
 }
 
 }  // namespace holdfast::cli

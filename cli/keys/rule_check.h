@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/keys/key_changes.h"
+#include "cli/keys/change_parts.h"
 #include "config/rule_table.h"
 #include "holdfast/client.h"
 
@@ -25,9 +25,8 @@ client::Result<std::vector<Violation>> find_stored_violations(client::Client& cl
 /// Prints the first violations to stderr.
 void print_violations(const std::vector<Violation>& violations);
 
-/// Prints the changes that the server would reject. Requires: the changes are in order of key.
-/// Errors: kInvalidArgument if there is such a change.
-client::Result<void> check_rules(client::Client& client, const std::vector<KeyChange>& changes);
+/// Finds the violations for a member that has no dry run. Requires: at least one change, in order of key.
+client::Result<client::DryRunResult> check_rules(client::Client& client, Changes changes);
 
 /// A prefix that all keys of the scope have.
 std::string prefix_of_scope(const config::KeyRange& scope);

@@ -1,0 +1,76 @@
+#include "cli/keys/change_parts.h"
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <utility>
+
+namespace holdfast::cli {
+
+namespace {
+
+/// The size of the parts of a split change. Every released version accepts it by default.
+constexpr std::size_t kUsualSteps = 128;
+
+bool frees_memory(const KeyChange& change) {
+  return !change.after || (change.before && change.after->value.size() < change.before->value.size());
+}
+
+bool needs_memory(const KeyChange& change) {
+  return change.after && (!change.before || change.after->value.size() > change.before->value.size());
+}
+
+/// Merges the lists so that every section of the result contains them in the same proportion.
+ChangeOrder interleaved(Changes first, Changes second) {
+  ChangeOrder merged;
+  for (std::size_t i = 0, j = 0; i < first.size() || j < second.size();) {
+    const bool takes_first = i < first.size() && (2 * i + 1) * second.size() <= (2 * j + 1) * first.size();
+    merged.push_back(takes_first ? first[i++] : second[j++]);
+  }
+  return merged;
+}
+
+}  // namespace
+
+ChangeOrder ordered(const std::vector<KeyChange>& changes, Ordering ordering) {
+  ChangeOrder order(changes.begin(), changes.end());
+  if (ordering == Ordering::kByKey) return order;
+  const auto growing = std::stable_partition(order.begin(), order.end(), frees_memory);
+  const auto neutral = std::stable_partition(growing, order.end(), needs_memory);
+  if (ordering == Ordering::kBalanced)
+    std::ranges::copy(interleaved({order.begin(), growing}, {growing, neutral}), order.begin());
+  return order;
+}
+
+client::Transaction guarded(Changes changes) {
+  client::Transaction transaction;
+  for (const KeyChange& change : changes) {
+    transaction.compares.push_back(client::at_revision(change.key, change.revision));
+    if (change.after) {
+      client::PutStep put{change.key, change.after->value, change.after->lease};
+      // Setting flags needs feature level 10, so unchanged flags are not sent.
+      if (change.after->flags != (change.before ? change.before->flags : 0)) put.flags = change.after->flags;
+      transaction.then.emplace_back(std::move(put));
+    } else {
+      transaction.then.emplace_back(client::DeleteStep{change.key});
+    }
+  }
+  return transaction;
+}
+
+client::Result<void> for_each_part(Changes changes,
+                                   const std::function<client::Result<void>(Changes)>& send) {
+  for (std::size_t most = kUsualSteps; !changes.empty();) {
+    const Changes part = changes.first(std::min(most, changes.size()));
+    if (auto sent = send(part)) {
+      changes = changes.subspan(part.size());
+    } else if (sent.error().code == client::Errc::kLimitExceeded && part.size() > 1) {
+      most = std::bit_floor(part.size() - 1);  // an even size keeps the two changes of a rename together
+    } else {
+      return sent;
+    }
+  }
+  return {};
+}
+
+}  // namespace holdfast::cli
