@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <set>
 #include <string_view>
 #include <tuple>
 #include <utility>
 
 #include "base/limits.h"
+#include "base/setting_value.h"
 #include "base/text.h"
 #include "cli/input_file.h"
 #include "cli/output.h"
@@ -119,7 +122,7 @@ class Expansion {
     return &storage;
   }
 
-  /// A comparison, or a source with a computed name. Either is missing if one of its operands is.
+  /// A test, or a source with a computed name. Either is missing if one of its operands is.
   client::Result<const Field*> compute(const Node& node, Field& storage) {
     std::vector<std::string> values;
     for (const Node& operand : node.operands) {
@@ -133,8 +136,14 @@ class Expansion {
       if (const auto within = check_limits(); !within) return tl::unexpected(within.error());
       values.push_back((*field)->text);
     }
-    if (!node.is_comparison()) return read(node, joined(values, ""));
-    storage = flag_field("", values.front() == values.back());
+    if (!node.is_test()) return read(node, joined(values, ""));
+    const std::optional<bool> result = node.source->kind == Source::Kind::kBoolean
+                                           ? parse_bool_setting(trimmed_setting(values.front()))
+                                           : values.front() == values.back();
+    if (!result)
+      return invalid(origin_of(node) +
+                     " is not a boolean: set the value to true, false, yes, no, on, off, 1 or 0");
+    storage = flag_field("", *result);
     return &storage;
   }
 
@@ -170,8 +179,10 @@ class Expansion {
     if (node.kind == Node::Kind::kEscaped || node.kind == Node::Kind::kUnescaped)
       return add_value(node, field);
     line_has_tag_ = true;
-    if (field.is_set(node.prints_value) != (node.kind == Node::Kind::kSection)) return {};
-    if (node.kind == Node::Kind::kInverted || node.is_comparison()) return add_section(node, {});
+    const bool is_set = field.is_set(node.prints_value);
+    if (is_set && !node.prints_value) warn_if_false_in_sdks(node, field);
+    if (is_set != (node.kind == Node::Kind::kSection)) return {};
+    if (node.kind == Node::Kind::kInverted || node.is_test()) return add_section(node, {});
     if (field.kind == Field::Kind::kList) return add_list(node, field);
     steps_ += field.text.size() / kBytesPerStep;
     if (!is_json_array(field)) return add_section(node, scope_of_value(field));
@@ -179,6 +190,17 @@ class Expansion {
     if (!elements) return invalid(origin_of(node) + " " + elements.error().message);
     steps_ += memory_of(*elements) / kBytesPerStep;
     return add_list(node, *elements);
+  }
+
+  /// A plain section treats "off" and "no" as text, because templates such as "gzip {{.}};" print them.
+  void warn_if_false_in_sdks(const Node& node, const Field& field) {
+    if (!field.is_setting && !node.is_json_path) return;
+    if (parse_bool_setting(field.content()).value_or(true) || !warned_.insert(&node).second) return;
+    const std::string tag = excerpt(node.text, 0, 80);
+    warnings_.insert("warning: " + origin_of(node) + " is \"" + std::string(field.content()) +
+                     "\", which is true in a section but false in the SDKs; to test a boolean, write {{" +
+                     (node.kind == Node::Kind::kSection ? "#" : "^") + "bool " +
+                     (node.source ? "(" + tag + ")" : tag) + "}}");
   }
 
   client::Result<void> add_list(const Node& node, const Field& list) {
@@ -229,6 +251,7 @@ class Expansion {
   const Mode mode_;
   std::map<std::pair<std::string_view, std::string>, Field> sources_;  ///< by the tag's text and the name
   Queries queries_;
+  std::set<const Node*> warned_;       ///< a section in a list causes only one warning
   std::vector<const Node*> sections_;  ///< one for each of scopes_
   Scopes scopes_;
   std::vector<Piece> pieces_;

@@ -101,13 +101,14 @@ client::Result<void> add_filters(Source& source, std::span<const TagWord> words)
 client::Result<std::optional<Source>> parse_source(std::string_view tag) {
   using enum Source::Kind;
   static const std::map<std::string_view, Source::Kind> keywords = {
-      {"service", kService}, {"service*", kService}, {"services", kServices}, {"key", kKey},  {"key*", kKey},
-      {"keys", kPrefix},     {"keys*", kPrefix},     {"env", kEnvironment},   {"eq", kEquals}};
+      {"service", kService}, {"service*", kService}, {"services", kServices}, {"key", kKey},
+      {"key*", kKey},        {"keys", kPrefix},      {"keys*", kPrefix},      {"env", kEnvironment},
+      {"eq", kEquals},       {"bool", kBoolean}};
   const std::string_view keyword = tag.substr(0, tag.find_first_of(" \t\r\n"));
   const auto found = keywords.find(keyword);
   if (found == keywords.end()) return std::optional<Source>();
   Source source{found->second};
-  const bool has_operands = source.kind == kEquals || keyword.ends_with('*');
+  const bool has_operands = source.is_test() || keyword.ends_with('*');
   const auto words = words_of_tag(tag.substr(keyword.size()), has_operands);
   if (!words) return tl::unexpected(words.error());
   if (words->empty() && source.kind != kServices) return std::optional<Source>();  // a field, such as {{key}}
@@ -117,6 +118,8 @@ client::Result<std::optional<Source>> parse_source(std::string_view tag) {
       source.operands.push_back(operand_of(*word));
     if (source.kind == kEquals && (source.operands.size() != 2 || word != words->end()))
       return invalid("must compare two values, as in eq zone \"eu\"");
+    if (source.kind == kBoolean && (source.operands.size() != 1 || word != words->end()))
+      return invalid("must test one value, as in bool (key app/debug) or bool meta.canary");
     if (source.operands.empty()) return invalid("has an empty name");
   } else if (source.kind != kServices) {
     source.name = (word++)->text;

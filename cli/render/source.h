@@ -13,7 +13,7 @@ namespace holdfast::cli {
 
 /// A tag that starts with a keyword: "service web tag=blue", "key* \"limits/\" name", "eq zone \"eu\"".
 struct Source {
-  enum class Kind { kService, kServices, kKey, kPrefix, kEnvironment, kEquals };
+  enum class Kind { kService, kServices, kKey, kPrefix, kEnvironment, kEquals, kBoolean };
   struct Operand {
     std::string text = {};  ///< a literal, or the text of a tag
     bool is_literal = false;
@@ -21,11 +21,14 @@ struct Source {
 
   Kind kind = Kind::kService;
   std::string name = {};
-  /// The two sides of kEquals. For the other kinds, the parts of a name that is computed while rendering.
+  /// The values that a test examines. For the other kinds, the parts of a name that is computed while
+  /// rendering.
   std::vector<Operand> operands = {};
   client::ResolveOptions filter = {};
   std::set<std::string> health = {};  ///< the states to select; empty selects the routable instances
   bool needs_endpoint = false;        ///< the section prints {{endpoint}}
+
+  bool is_test() const { return kind == Kind::kEquals || kind == Kind::kBoolean; }
 };
 
 /// Returns: nullopt if the tag has no keyword. Errors: kInvalidArgument, a phrase that follows the tag.

@@ -26,7 +26,8 @@ std::string advice_on(const std::string& name, const Scopes& scopes) {
     }
   }
   if (const auto meant = closest(name, names)) return "did you mean " + *meant + "?";
-  names.insert(names.end(), {"service NAME", "services", "key KEY", "keys PREFIX", "env NAME", "eq A B"});
+  names.insert(names.end(),
+               {"service NAME", "services", "key KEY", "keys PREFIX", "env NAME", "eq A B", "bool A"});
   return "the available names are " + joined(names, ", ");
 }
 
@@ -111,7 +112,7 @@ class Template::Checker {
       return tl::unexpected(checked.error());
     }
     if (source.operands.empty()) template_.fixed_queries_.merge(queries_of(source, {}));
-    if (source.kind == Source::Kind::kServices || (!source.operands.empty() && !node.is_comparison()))
+    if (source.kind == Source::Kind::kServices || (!source.operands.empty() && !node.is_test()))
       template_.has_computed_queries_ = true;
     return sample_of(source);
   }
@@ -126,9 +127,9 @@ class Template::Checker {
   }
 
   client::Result<void> check_section(Node& node, const Field& sample) {
-    const Scope scope = node.kind == Node::Kind::kInverted || node.is_comparison() ? Scope{}
-                        : sample.items.empty()                                     ? scope_of_value(sample)
-                                                                                   : sample.items.front();
+    const Scope scope = node.kind == Node::Kind::kInverted || node.is_test() ? Scope{}
+                        : sample.items.empty()                               ? scope_of_value(sample)
+                                                                             : sample.items.front();
     scopes_.push_back(&scope);
     sections_.push_back(&node);
     auto checked = check(node.children);

@@ -28,7 +28,7 @@ class Template {
     /// section.
     bool prints_value = false;
 
-    bool is_comparison() const { return source && source->kind == Source::Kind::kEquals; }
+    bool is_test() const { return source && source->is_test(); }
     /// The tag as a message quotes it.
     std::string quoted() const;
   };

@@ -175,13 +175,14 @@ Field value_of(const Source& source, const Answers& answers, Warnings& warnings)
       return value == nullptr ? Field{} : setting_field("", value);
     }
     case Source::Kind::kEquals:
+    case Source::Kind::kBoolean:
       break;
   }
   return {};
 }
 
 Field sample_of(const Source& source) {
-  if (source.kind == Source::Kind::kEquals) return flag_field("", true);
+  if (source.is_test()) return flag_field("", true);
   if (source.kind == Source::Kind::kEnvironment) return setting_field("", "");
   const client::Instance instance{.tags = {""}, .metadata = {{"", ""}}, .ports = {{"", 0}}};
   Answers answers;

@@ -36,12 +36,12 @@ struct Answers {
   std::map<std::string, std::string> keys = {};  ///< all of one revision
 };
 
-/// Messages about instances that were left out.
+/// Messages about instances that were left out, and about misleading conditions.
 using Warnings = std::set<std::string>;
 
 /// The queries that value_of() needs. For `services` they depend on the names that `answers` has so far.
 Queries queries_of(const Source& source, const Answers& answers);
-/// Requires: `source` is not kEquals, and a computed name is already in `source.name`.
+/// Requires: `source` is not a test, and a computed name is already in `source.name`.
 Field value_of(const Source& source, const Answers& answers, Warnings& warnings);
 /// A value with one item in each list, and therefore with every name that the source's section can use.
 Field sample_of(const Source& source);

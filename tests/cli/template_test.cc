@@ -56,6 +56,33 @@ TEST_CASE("whitespace between the words of a tag is not significant") {
     CHECK_THAT(message(render(text)), Contains("Unclosed section"));
 }
 
+TEST_CASE("bool reads a value as the SDKs do") {
+  const std::string text = "{{#bool (key k0)}}T{{/bool (key k0)}}{{^bool (key k0)}}F{{/bool (key k0)}}";
+  for (const char* word : {"true", "YES", " on\n", "1"}) CHECK(value(render_with(word, text)) == "T");
+  for (const char* word : {"False", "no", "\uFEFFoff\r\n", "0"}) CHECK(value(render_with(word, text)) == "F");
+  for (const char* word : {"", "2", "disabled"})
+    CHECK_THAT(message(render_with(word, text)), Contains("is not a boolean"));
+  CHECK(value(render(text, {})) == "F");
+  CHECK(value(render_with(R"({"a":"off"})", "{{#key k0}}{{bool .a}}{{/key k0}}", Syntax::kJson)) == "false");
+  CHECK_THAT(message(render("{{bool key k0}}")), Contains("must test one value"));
+}
+
+TEST_CASE("a section warns if it uses off only as a condition") {
+  const auto warnings_of = [](const std::string& content, const std::string& text) {
+    Warnings warnings;
+    CHECK(value(Template::parse(text)).render(with_keys(2, content), Syntax::kShell, warnings));
+    return std::vector(warnings.begin(), warnings.end());
+  };
+  CHECK(value(render_with("off", "{{#key k0}}x{{/key k0}}")) == "x");
+  CHECK_THAT(warnings_of("off", "{{#key k0}}x{{/key k0}}").at(0), Contains("{{#bool (key k0)}}"));
+  CHECK_THAT(warnings_of(R"({"a":"false"})", "{{#key k0}}{{^.a}}x{{/.a}}{{/key k0}}").at(0),
+             Contains("{{^bool .a}}"));
+  CHECK(warnings_of("No", "{{#keys k}}{{#value}}x{{/value}}{{/keys k}}").size() == 1);
+  CHECK(warnings_of("off", "{{#key k0}}gzip {{.}};{{/key k0}}{{^key k0}}gzip on;{{/key k0}}").empty());
+  for (const char* word : {"on", "false", "text"})
+    CHECK(warnings_of(word, "{{#key k0}}x{{/key k0}}").empty());
+}
+
 TEST_CASE("a syntax error in a template is reported with its line") {
   CHECK_THAT(message(render("\n{{/a}}")), Contains("line 2: Unopened section"));
   CHECK_THAT(message(render("{{!\n}}{{#key a}}\n")), Contains("line 2: Unclosed section"));
