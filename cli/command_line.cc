@@ -6,7 +6,9 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdio>
 #include <initializer_list>
+#include <new>
 #include <optional>
 #include <string>
 #include <utility>
@@ -190,9 +192,17 @@ void make_endpoints_plain(Options& options) {
   }
 }
 
+/// Runs on any thread, and must not allocate. Part of a write may have taken effect.
+[[noreturn]] void exit_out_of_memory() {
+  std::fputs("holdfast: out of memory; give the command more memory, or use a smaller file or prefix\n",
+             stderr);
+  _exit(kUnavailable);
+}
+
 }  // namespace
 
 int run(int argc, char** argv) {
+  std::set_new_handler(exit_out_of_memory);
   open_standard_descriptors();
   Options options;
   Chosen chosen;
