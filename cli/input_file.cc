@@ -117,7 +117,7 @@ client::Result<std::string> read_bytes(const std::string& path, const InputLimit
   return invalid("cannot be read: " + std::string(std::strerror(bytes.error())));
 }
 
-client::Result<std::string> decode_text(std::string bytes) {
+client::Result<std::string> normalize_text(std::string bytes) {
   if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) {
     auto text = from_utf16(std::string_view(bytes).substr(2), bytes[0] == '\xFE');
     if (!text)
@@ -126,11 +126,19 @@ client::Result<std::string> decode_text(std::string bytes) {
   }
   if (bytes.starts_with("\xEF\xBB\xBF")) bytes.erase(0, 3);
   if (bytes.find('\0') != std::string_view::npos) return invalid("is not text; save it as UTF-8");
-  if (!is_utf8(bytes)) {
-    return invalid("contains invalid UTF-8 on line " + std::to_string(first_wrong_line(bytes)) +
-                   "; save it as UTF-8");
-  }
   return with_plain_line_ends(std::move(bytes));
+}
+
+client::Result<void> check_utf8(std::string_view text) {
+  if (is_utf8(text)) return {};
+  return invalid("contains invalid UTF-8 on line " + std::to_string(first_wrong_line(text)) +
+                 "; save it as UTF-8");
+}
+
+client::Result<std::string> decode_text(std::string bytes) {
+  return normalize_text(std::move(bytes)).and_then([](std::string text) {
+    return check_utf8(text).map([&text] { return std::move(text); });
+  });
 }
 
 client::Result<std::string> read_text(const std::string& path, const InputLimit& limit) {

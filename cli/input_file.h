@@ -33,8 +33,12 @@ client::Result<std::string> read_bytes(const std::string& path, const InputLimit
 /// The text that an editor shows, however it was saved: UTF-8 without a byte order mark, lines that end with
 /// "\n". Errors: kInvalidArgument, as above; it is not UTF-8, or UTF-16 with a mark.
 client::Result<std::string> decode_text(std::string bytes);
+/// As decode_text(), but keeps bytes that are not UTF-8.
+client::Result<std::string> normalize_text(std::string bytes);
+/// Errors: kInvalidArgument, as above, with the first line that is not UTF-8.
+client::Result<void> check_utf8(std::string_view text);
 
-/// Both. Errors: with the path.
+/// read_bytes() and decode_text(). Errors: with the path.
 client::Result<std::string> read_text(const std::string& path, const InputLimit& limit);
 
 /// Appends the UTF-8 encoding of a Unicode code point.

@@ -20,14 +20,14 @@ constexpr std::size_t kMaxExpandedBytes = 64 * limits::kMiB;
 /// Converts a tree to keys. Aliases are expanded here, so the limits are checked again.
 class Flattener {
  public:
-  client::Result<KeySet> run(const DocumentNode& root) {
+  client::Result<FileDocument> run(const DocumentNode& root) {
     if (auto added = add_fields(root, "", 1); !added) return tl::unexpected(added.error());
-    KeySet keys = definitions_.take();
-    if (nulls_ != 0) {
-      keys.warnings.push_back("has " + quantity_text(nulls_, "null value") + ", such as " + first_null_ +
-                              "; a null is not imported, so write \"\" for an empty value");
+    FileDocument document{root.line, definitions_.take().values, std::exchange(nulls_, {})};
+    if (!document.nulls.empty()) {
+      document.warnings.push_back("has " + quantity_text(document.nulls.size(), "null value") + ", such as " +
+                                  first_null_ + "; a null is not imported, so write \"\" for an empty value");
     }
-    return keys;
+    return document;
   }
 
  private:
@@ -47,7 +47,8 @@ class Flattener {
     if (auto spent = budget_.spend(key.size() + value.text.size()); !spent) return spent;
     if (value.kind == Kind::kMap) return add_fields(value, key + "/", depth + 1);
     if (value.kind == Kind::kNull) {
-      if (nulls_++ == 0) first_null_ = printable_excerpt(key) + " on line " + std::to_string(line);
+      if (nulls_.empty()) first_null_ = printable_excerpt(key) + " on line " + std::to_string(line);
+      nulls_.push_back(key);
       return {};
     }
     if (value.kind != Kind::kList) return definitions_.add(line, key, value.text);
@@ -94,7 +95,7 @@ class Flattener {
 
   Definitions definitions_;
   DocumentBudget budget_;
-  std::size_t nulls_ = 0;
+  std::vector<std::string> nulls_;
   std::string first_null_;
 };
 
@@ -134,9 +135,7 @@ client::Result<void> DocumentBudget::spend(std::size_t bytes) {
 client::Result<void> Document::attach(const DocumentNode& node, std::size_t line) {
   if (auto spent = budget_.spend(node.text.size()); !spent) return spent;
   if (open_.empty()) {
-    if (root_ != nullptr && node.kind != Kind::kNull)
-      return line_error(line, "a second document starts here; import each document from its own file");
-    if (node.kind == Kind::kMap) root_ = &node;
+    if (node.kind == Kind::kMap) roots_.push_back(&node);
     if (node.kind == Kind::kMap || node.kind == Kind::kNull) return {};
     return line_error(line, "the top level must be a map of names to values, not a list or a single value");
   }
@@ -190,9 +189,22 @@ client::Result<void> Document::merge(DocumentNode& map, const std::vector<const 
   return {};
 }
 
+client::Result<FileDocuments> Document::to_documents() const {
+  FileDocuments documents;
+  Flattener flattener;  // its limits apply to the whole file
+  for (const DocumentNode* const root : roots_) {
+    auto document = flattener.run(*root);
+    if (!document) return tl::unexpected(document.error());
+    documents.push_back(*std::move(document));
+  }
+  return documents;
+}
+
 client::Result<KeySet> Document::to_keys() const {
-  if (root_ == nullptr) return KeySet{};
-  return Flattener().run(*root_);
+  if (roots_.empty()) return KeySet{};
+  return Flattener().run(*roots_.front()).map([](FileDocument document) {
+    return KeySet{.values = std::move(document.values), .warnings = std::move(document.warnings)};
+  });
 }
 
 }  // namespace holdfast::cli

@@ -63,6 +63,8 @@ class Document {
   client::Result<void> merge(DocumentNode& map, const std::vector<const DocumentNode*>& sources);
 
   /// Maps nest with '/', and a list is one value in JSON. A null or an empty map gives no key.
+  client::Result<FileDocuments> to_documents() const;
+  /// The same, for a format that has only one top-level map.
   client::Result<KeySet> to_keys() const;
 
  private:
@@ -70,13 +72,13 @@ class Document {
 
   std::deque<DocumentNode> nodes_;
   std::vector<DocumentNode*> open_;
-  const DocumentNode* root_ = nullptr;
+  std::vector<const DocumentNode*> roots_;
   DocumentBudget budget_;
 };
 
 /// `text`: as decode_text() returns it, and within kDocumentLimit.
 client::Result<KeySet> parse_nested_json(std::string_view text);
-client::Result<KeySet> parse_yaml(std::string_view text);
+client::Result<FileDocuments> parse_yaml(std::string_view text);
 client::Result<KeySet> parse_toml(std::string_view text);
 
 /// True for a number in JSON's syntax, of any size.

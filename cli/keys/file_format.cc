@@ -42,11 +42,13 @@ FileFormat format_by_name(std::string_view path) {
   return FileFormat::kJson;
 }
 
+tl::unexpected<client::Error> too_many_keys() {
+  return invalid("contains more than " + std::to_string(kMaxImportKeys) + " keys, " +
+                 kImportLimit.explanation);
+}
+
 client::Result<void> check_import_entry(const KeySet& keys, std::string_view key, std::string_view value) {
-  if (keys.values.size() >= kMaxImportKeys) {
-    return invalid("contains more than " + std::to_string(kMaxImportKeys) + " keys, " +
-                   kImportLimit.explanation);
-  }
+  if (keys.values.size() >= kMaxImportKeys) return too_many_keys();
   if (key.size() + value.size() > kValueLimit.bytes) {
     return invalid("contains the entry " + printable_excerpt(key) + ", which " + too_large(kValueLimit));
   }

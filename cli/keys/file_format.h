@@ -48,6 +48,17 @@ struct KeySet {
   std::uint64_t epoch = 0;
 };
 
+/// A part of a YAML or properties file, between two separators.
+struct FileDocument {
+  std::size_t line = 0;  ///< of its first name
+  std::map<std::string, std::string> values = {};
+  std::vector<std::string> nulls = {};  ///< the names without a value, which override earlier documents too
+  std::vector<std::string> warnings = {};  ///< as in KeySet
+};
+using FileDocuments = std::vector<FileDocument>;
+
+/// The error for a file above kMaxImportKeys.
+tl::unexpected<client::Error> too_many_keys();
 /// Checks the limits of an import before an entry is added to `keys`.
 /// Errors: kInvalidArgument, a phrase that follows the name of the file.
 client::Result<void> check_import_entry(const KeySet& keys, std::string_view key, std::string_view value);
@@ -62,7 +73,8 @@ tl::unexpected<client::Error> duplicate_error(std::string_view name, std::size_t
 class Definitions {
  public:
   client::Result<void> add(std::size_t line, std::string_view name, std::string_view value);
-  KeySet take() { return std::move(keys_); }
+  /// Later definitions start a new set.
+  KeySet take() { return std::exchange(*this, {}).keys_; }
 
  private:
   struct Definition {

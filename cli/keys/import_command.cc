@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,7 @@ struct ImportArguments {
   std::string path;
   std::optional<std::string> prefix;
   std::optional<FileFormat> format;
+  DocumentSelection documents;
   ImportRules rules;
   PointInTime base;
   WriteOptions write;
@@ -38,11 +40,14 @@ struct ImportArguments {
 };
 
 client::Result<ImportFile> read_import_file(const ImportArguments& arguments) {
-  if (arguments.format == FileFormat::kDirectory)
+  const FileFormat format = arguments.format.value_or(format_by_name(arguments.path));
+  if (!arguments.documents.empty() && format != FileFormat::kYaml && format != FileFormat::kProperties)
+    return invalid("is not read as YAML or properties; remove --profile and --document, or set --format");
+  if (format == FileFormat::kDirectory)
     return read_directory(arguments.path).map([](KeySet keys) { return ImportFile{std::move(keys)}; });
-  const auto text = read_bytes(arguments.path, kImportLimit).and_then(decode_text);
-  if (!text) return tl::unexpected(text.error());
-  return parse_import_file(*text, arguments.path, arguments.format);
+  auto bytes = read_bytes(arguments.path, kImportLimit);
+  if (!bytes) return tl::unexpected(bytes.error());
+  return parse_import_file(*std::move(bytes), arguments.path, arguments.format, arguments.documents);
 }
 
 bool ends_in_a_word(std::string_view text) {
@@ -160,16 +165,13 @@ client::Result<void> find_base(client::Client& client, const ImportArguments& ar
       "revision to merge from; import it without --merge");
 }
 
-void tell_of(const std::vector<ChangedByBoth>& keys, const ImportArguments& arguments,
-             std::uint64_t revision) {
-  constexpr std::size_t kMostShown = 20;
+void tell_of(const Examples<ChangedByBoth>& keys, const ImportArguments& arguments, std::uint64_t revision) {
   constexpr std::size_t kShownCharacters = 30;  // of a value
   const auto place = [](const std::optional<std::string>& one, const std::optional<std::string>& other) {
     return one && other ? begin_of_difference(*one, *other, kShownCharacters) : 0;
   };
   Table table({"KEY", "REVISION " + std::to_string(revision), arguments.name(), "PRESENT"});
-  for (std::size_t i = 0; i < std::min(keys.size(), kMostShown); ++i) {
-    const ChangedByBoth& key = keys[i];
+  for (const ChangedByBoth& key : keys.first) {
     const std::size_t begin = std::min(place(key.file, key.present), place(key.exported, key.present));
     const auto shown = [begin](const std::optional<std::string>& value) {
       return value ? excerpt(*value, begin, kShownCharacters) : "-";
@@ -177,53 +179,111 @@ void tell_of(const std::vector<ChangedByBoth>& keys, const ImportArguments& argu
     table.add({key.key, shown(key.exported), shown(key.file), shown(key.present)});
   }
   std::string text = table.text();
-  if (keys.size() > kMostShown) text += "and " + std::to_string(keys.size() - kMostShown) + " more\n";
+  if (keys.count > keys.first.size())
+    text += "and " + std::to_string(keys.count - keys.first.size()) + " more\n";
   std::fputs(text.c_str(), stderr);
 }
 
 std::string count_text(std::size_t keys) { return std::to_string(keys) + (keys == 1 ? " key" : " keys"); }
 
-/// What import goes by.
-struct States {
-  KeySet file;
-  bool has_all = false;  ///< the file has, or had, all keys of its prefix
-  client::GetResult present = {};
-  std::optional<client::GetResult> exported = {};  ///< as of file.revision; none: not known
+/// A ReadPage for the keys of a prefix. Unlike Client::scan(), it allows reading two revisions side by side.
+class PrefixPages {
+ public:
+  /// A `revision` of 0 means the newest.
+  PrefixPages(client::Client& client, std::string prefix, std::uint64_t revision)
+      : client_(client), prefix_(std::move(prefix)), is_newest_(revision == 0), revision_(revision) {}
+
+  client::Result<std::vector<client::KeyValue>> operator()() {
+    if (is_at_end_) return {};
+    auto page = read();
+    // Each change is guarded by its key's revision, so the remaining keys can come from a newer state.
+    if (!page && page.error().code == client::Errc::kCompacted && is_newest_) {
+      revision_ = 0;
+      page = read();
+    }
+    if (!page) return tl::unexpected(page.error());
+    if (epoch_ == 0) epoch_ = page->epoch;
+    if (page->epoch != 0 && page->epoch != epoch_) {
+      return tl::unexpected(
+          client::Error{client::Errc::kHistoryChanged,
+                        "the cluster's data was replaced while this command ran; run it again"});
+    }
+    if (revision_ == 0) revision_ = page->revision;
+    count_ += page->entries.size();
+    is_at_end_ = !page->more;
+    if (page->more) from_ = page->entries.back().key + '\0';
+    return std::move(page->entries);
+  }
+
+  std::uint64_t revision() const { return revision_; }
+
+  /// Counts the other keys under a shorter prefix. Requires: all pages were read.
+  /// Returns: 0 after an error, because an import needs no permission for those keys.
+  std::uint64_t count_others(const std::string& prefix) const {
+    if (prefix == prefix_) return 0;
+    const auto all = client_.get(prefix, {.prefix = true, .count_only = true, .revision = revision_});
+    return all ? all->count - std::min(all->count, count_) : 0;
+  }
+
+ private:
+  client::Result<client::GetResult> read() const {
+    client::GetResult first;
+    const auto take = [&first](client::GetResult page) {
+      first = std::move(page);
+      return false;
+    };
+    return client_.scan(prefix_, take, {.prefix = true, .revision = revision_}, from_).map([&first] {
+      return std::move(first);
+    });
+  }
+
+  client::Client& client_;
+  const std::string prefix_;
+  const bool is_newest_;
+  std::uint64_t revision_;
+  std::uint64_t epoch_ = 0;
+  std::uint64_t count_ = 0;
+  std::string from_;
+  bool is_at_end_ = false;
 };
 
-client::Result<States> read_states(client::Client& client, const ImportArguments& arguments, KeySet keys) {
-  States states{std::move(keys)};
-  KeySet& file = states.file;
+struct PlannedImport {
+  std::string prefix;
+  std::uint64_t base_revision = 0;  ///< of the export; 0: not known
+  std::uint64_t present_revision = 0;
+  ImportPlan plan;
+};
+
+client::Result<PlannedImport> compare_with_cluster(client::Client& client, const ImportArguments& arguments,
+                                                   KeySet file) {
   if (auto found = find_base(client, arguments, file); !found) return tl::unexpected(found.error());
-  states.has_all = file.prefix.has_value();
-  if (!states.has_all) file.prefix = "";
-  const bool needs_all = states.has_all && (arguments.rules.remove || arguments.rules.merge);
-  const std::string range = needs_all ? *file.prefix : common_beginning(file);
-  client::GetOptions options;
-  options.prefix = true;
-  auto present = get_all(client, range, options);
-  if (!present) return tl::unexpected(present.error());
-  states.present = std::move(*present);
-  if (file.revision == 0) return states;
-  options.revision = file.revision;
-  auto exported = get_all(client, range, options);
-  if (exported) states.exported = std::move(*exported);
-  if (!exported && arguments.rules.merge) return tl::unexpected(exported.error());
-  return states;
+  const bool has_all = file.prefix.has_value();  // the file has, or had, all keys of its prefix
+  const std::string prefix = file.prefix.value_or("");
+  const std::uint64_t base = file.revision;
+  file.prefix = prefix;
+  const bool needs_all = has_all && (arguments.rules.remove || arguments.rules.merge);
+  const std::string range = needs_all ? prefix : common_beginning(file);
+  PrefixPages present(client, range, 0);
+  ImportStates states{std::move(file), arguments.format == FileFormat::kDirectory, std::ref(present)};
+  if (base != 0) states.exported = PrefixPages(client, range, base);
+  auto plan = plan_import(std::move(states), arguments.rules);
+  if (!plan) return tl::unexpected(plan.error());
+  plan->left_out.count = has_all ? plan->left_out.count + present.count_others(prefix) : 0;
+  return PlannedImport{prefix, base, present.revision(), *std::move(plan)};
 }
 
 /// On stderr, after what was written.
-void tell_of_plan(const ImportPlan& plan, const ImportArguments& arguments, const States& states) {
-  const std::uint64_t revision = states.file.revision;
-  if (!plan.both.empty()) {
-    complain(count_text(plan.both.size()) + " that other clients changed after revision " +
+void tell_of_plan(const ImportPlan& plan, const ImportArguments& arguments, std::uint64_t revision) {
+  if (plan.both.count != 0) {
+    complain(count_text(plan.both.count) + " that other clients changed after revision " +
              std::to_string(revision) +
              ": the import overwrites these changes; use import --merge to keep such changes");
     tell_of(plan.both, arguments, revision);
   }
-  if (states.has_all && !plan.left_out.empty()) {
-    complain(count_text(plan.left_out.size()) + " not in the file left unchanged, such as " +
-             printable(plan.left_out.front()) + "; use --delete to delete such keys");
+  if (const auto& [examples, count] = plan.left_out; count != 0) {
+    complain(count_text(count) + " not in the file left unchanged" +
+             (examples.empty() ? "" : ", such as " + printable_excerpt(examples.front())) +
+             "; use --delete to delete such keys, and add --dry-run to list them first");
   }
 }
 
@@ -235,31 +295,27 @@ int import_keys(Context& context, const ImportArguments& arguments) {
     return kUsage;
   }
   client::Client client = context.connect();
-  const auto states = read_states(client, arguments, std::move(*keys));
-  if (!states) return fail(states.error());
-  const KeySet& file = states->file;
-  const client::GetResult& present = states->present;
-  ImportPlan plan = plan_import({file, arguments.format == FileFormat::kDirectory, present.entries,
-                                 states->exported ? &states->exported->entries : nullptr},
-                                arguments.rules);
-  if (arguments.rules.merge && !plan.both.empty()) {
-    complain(arguments.name() + " changes " + count_text(plan.both.size()) +
-             " that other clients have also changed since revision " + std::to_string(file.revision) +
+  auto planned = compare_with_cluster(client, arguments, std::move(*keys));
+  if (!planned) return fail(planned.error());
+  auto& [prefix, base_revision, present_revision, plan] = *planned;
+  if (arguments.rules.merge && plan.both.count != 0) {
+    complain(arguments.name() + " changes " + count_text(plan.both.count) +
+             " that other clients have also changed since revision " + std::to_string(base_revision) +
              "; nothing was written. To keep a value in the PRESENT column, copy it into the file. To use "
              "the file's value, set it with holdfast put. Then import again");
-    tell_of(plan.both, arguments, file.revision);
+    tell_of(plan.both, arguments, base_revision);
     return kRefused;
   }
-  const std::string name = file.prefix->empty() ? "keys" : printable(*file.prefix);
-  const Difference difference{name + " at revision " + std::to_string(present.revision),
+  const std::string name = prefix.empty() ? "keys" : printable(prefix);
+  const Difference difference{name + " at revision " + std::to_string(present_revision),
                               arguments.path,
-                              present.revision,
+                              present_revision,
                               0,
-                              changes_between(present.entries, std::exchange(plan.result, {})),
+                              std::exchange(plan.changes, {}),
                               std::exchange(plan.skipped, {})};
   const int status = write_or_show(context, client, difference, arguments.write);
   if (status != kDone) return status;
-  tell_of_plan(plan, arguments, *states);
+  tell_of_plan(plan, arguments, base_revision);
   if (arguments.prefix) warn_about_prefix(*arguments.prefix, recorded_prefix, difference.changes);
   return kDone;
 }
@@ -280,6 +336,7 @@ void add_import_command(CLI::App& app, Chosen& chosen) {
           "Prefix to prepend to each key, such as app/ (default: the prefix recorded in a JSON export)")
       ->type_name("PREFIX");
   add_import_format(*command, arguments->format);
+  add_document_selection(*command, arguments->documents);
   command->add_flag("--merge", arguments->rules.merge,
                     "Apply only the edits made to the file since its export. Fails if other clients have "
                     "changed the same keys");

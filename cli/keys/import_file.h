@@ -1,8 +1,10 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "cli/keys/document_selection.h"
 #include "cli/keys/file_format.h"
 #include "holdfast/result.h"
 
@@ -15,9 +17,10 @@ struct ImportFile {
 };
 
 /// Chooses the parser. Without `format`, an export is recognized by its content, whatever its name, and any
-/// other file by its name. `text`: as decode_text() returns it. Requires: `format` is not kDirectory.
-/// Errors: as parse_json_file.
-client::Result<ImportFile> parse_import_file(std::string_view text, std::string_view path,
-                                             std::optional<FileFormat> format);
+/// other file by its name. Comments may be in any encoding that extends ASCII.
+/// Requires: `format` is not kDirectory. Errors: as parse_json_file.
+client::Result<ImportFile> parse_import_file(std::string bytes, std::string_view path,
+                                             std::optional<FileFormat> format,
+                                             const DocumentSelection& selection = {});
 
 }  // namespace holdfast::cli

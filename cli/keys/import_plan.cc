@@ -13,46 +13,68 @@ namespace {
 
 using Value = std::optional<std::string>;
 using Flags = std::optional<std::uint64_t>;
-using Entries = std::vector<client::KeyValue>;
 
-const client::KeyValue* find(const Entries& entries, const std::string& key) {
-  const auto found = std::lower_bound(
-      entries.begin(), entries.end(), key,
-      [](const client::KeyValue& entry, const std::string& wanted) { return entry.key < wanted; });
-  return found != entries.end() && found->key == key ? &*found : nullptr;
-}
+class StoredCursor {
+ public:
+  explicit StoredCursor(ReadPage read) : read_(std::move(read)) {}
+
+  /// Returns: null at the end and after an error. The entry is valid until the cursor moves.
+  const client::KeyValue* peek() {
+    if (next_ == page_.size() && read_) {
+      next_ = 0;
+      page_.clear();
+      status_ = read_().map([this](std::vector<client::KeyValue> page) { page_ = std::move(page); });
+      if (page_.empty()) read_ = nullptr;
+    }
+    return next_ < page_.size() ? &page_[next_] : nullptr;
+  }
+  /// Moves past `key`. Returns: its entry or null, which is valid until the next call.
+  const client::KeyValue* take(const std::string& key) {
+    for (const client::KeyValue* entry = peek(); entry != nullptr && entry->key <= key; entry = peek()) {
+      ++next_;
+      if (entry->key == key) return entry;
+    }
+    return nullptr;
+  }
+  const client::Result<void>& status() const { return status_; }
+
+ private:
+  ReadPage read_;
+  std::vector<client::KeyValue> page_;
+  std::size_t next_ = 0;
+  client::Result<void> status_;
+};
 
 Value value_of(const client::KeyValue* entry) { return entry == nullptr ? Value() : Value(entry->value); }
 
 class Planner {
  public:
-  Planner(const ImportStates& states, ImportRules rules) : states_(states), rules_(rules) {}
+  Planner(ImportStates states, ImportRules rules)
+      : states_(std::move(states)), rules_(rules), present_(states_.present), exported_(states_.exported) {}
 
-  ImportPlan plan() {
-    Entries& result = plan_.result;
-    for (const client::KeyValue& entry : states_.present) {
-      const bool is_in_file = states_.file.values.count(entry.key.substr(states_.file.prefix->size())) != 0;
-      if (is_in_file || stays(entry)) result.push_back(entry);
+  client::Result<ImportPlan> plan() {
+    auto& values = states_.file.values;
+    // Growing the vector would need three times its memory, so there is room for some deletes too.
+    plan_.changes.reserve(values.size() + (rules_.remove ? values.size() / 8 : 0));
+    while (!values.empty()) {
+      auto entry = values.extract(values.begin());
+      const std::string key = *states_.file.prefix + entry.key();
+      while (present_.peek() != nullptr && present_.peek()->key < key) plan_missing_key();
+      set(key, entry.mapped(), flags_in_file(entry.key()));
     }
-    kept_ = static_cast<std::ptrdiff_t>(result.size());
-    for (const auto& [name, content] : states_.file.values)
-      set(*states_.file.prefix + name, content, flags_in_file(name));
-    std::ranges::inplace_merge(result, result.begin() + kept_, {}, &client::KeyValue::key);
-    std::ranges::sort(plan_.skipped, {}, &SkippedKey::key);
+    while (present_.peek() != nullptr) plan_missing_key();
+    if (!present_.status()) return tl::unexpected(present_.status().error());
+    if (rules_.merge && !exported_.status()) return tl::unexpected(exported_.status().error());
     return std::move(plan_);
   }
 
  private:
-  const client::KeyValue* exported_entry(const std::string& key) const {
-    return states_.exported == nullptr ? nullptr : find(*states_.exported, key);
-  }
-  Value exported(const std::string& key) const { return value_of(exported_entry(key)); }
   Flags flags_in_file(const std::string& name) const {
     const auto found = states_.file.flags.find(name);
     return found == states_.file.flags.end() ? Flags() : Flags(found->second);
   }
-  bool is_changed_by_others(const std::string& key, const client::KeyValue* present) const {
-    if (states_.exported != nullptr) return exported(key) != value_of(present);
+  bool is_changed_by_others(const client::KeyValue* then, const client::KeyValue* present) const {
+    if (states_.exported && exported_.status()) return value_of(then) != value_of(present);
     return states_.file.revision != 0 && present != nullptr && present->mod_revision > states_.file.revision;
   }
   std::string value_in_file(const std::string& content, const Value& present) const {
@@ -66,23 +88,21 @@ class Planner {
     return true;
   }
 
-  /// Of a key that the file does not have.
-  bool stays(const client::KeyValue& entry) {
-    const Value before = exported(entry.key);
-    if (rules_.merge && !before) return true;  // others created it
-    if (!rules_.remove) {
-      if (rules_.merge) plan_.left_out.push_back(entry.key);
-      return true;
-    }
-    if (skip(entry.key, std::max(held_by(&entry), held_by(exported_entry(entry.key))))) return true;
-    if (is_changed_by_others(entry.key, &entry)) plan_.both.push_back({entry.key, before, {}, entry.value});
-    return false;
+  /// Handles the next stored key, which the file lacks.
+  void plan_missing_key() {
+    const client::KeyValue& entry = *present_.take(present_.peek()->key);
+    const client::KeyValue* const then = exported_.take(entry.key);
+    if (rules_.merge && then == nullptr) return;  // others created it
+    if (!rules_.remove) return plan_.left_out.add(entry.key);
+    if (skip(entry.key, std::max(held_by(&entry), held_by(then)))) return;
+    if (is_changed_by_others(then, &entry)) plan_.both.add({entry.key, value_of(then), {}, entry.value});
+    plan_.changes.push_back(change_between(&entry, nullptr));
   }
 
   /// `flags` is empty if the file has none for the key, which then keeps its flags.
   void set(const std::string& key, const std::string& content, Flags flags) {
-    const client::KeyValue* const present = find(states_.present, key);
-    const client::KeyValue* const then = exported_entry(key);
+    const client::KeyValue* const present = present_.take(key);
+    const client::KeyValue* const then = exported_.take(key);
     const Value before = value_of(then);
     if (rules_.merge && then != nullptr) {
       if (flags == then->flags) flags.reset();
@@ -95,29 +115,27 @@ class Planner {
     // A key that keeps its lease still expires with its owner.
     const bool keeps_lease = held == HeldBy::kLease && present != nullptr && present->lease;
     if (!keeps_lease && skip(key, held)) return;
-    if (is_changed_by_others(key, present) ||
+    if (is_changed_by_others(then, present) ||
         (changes_flags && then != nullptr && then->flags != present->flags))
-      plan_.both.push_back({key, before, value, value_of(present)});
-    Entries& result = plan_.result;
-    client::KeyValue& entry = present == nullptr
-                                  ? result.emplace_back()
-                                  : *std::ranges::lower_bound(result.begin(), result.begin() + kept_, key, {},
-                                                              &client::KeyValue::key);
+      plan_.both.add({key, before, value, value_of(present)});
+    client::KeyValue entry = present == nullptr ? client::KeyValue() : *present;
     entry.key = key;
     entry.value = std::move(value);
     entry.flags = flags.value_or(entry.flags);
+    plan_.changes.push_back(change_between(present, &entry));
   }
 
-  const ImportStates& states_;
+  ImportStates states_;
   const ImportRules rules_;
+  StoredCursor present_;
+  StoredCursor exported_;
   ImportPlan plan_;
-  std::ptrdiff_t kept_ = 0;  // existing keys in plan_.result, which the new keys follow until both are merged
 };
 
 }  // namespace
 
-ImportPlan plan_import(const ImportStates& states, ImportRules rules) {
-  return Planner(states, rules).plan();
+client::Result<ImportPlan> plan_import(ImportStates states, ImportRules rules) {
+  return Planner(std::move(states), rules).plan();
 }
 
 }  // namespace holdfast::cli

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limits.h"
 #include "cli/output.h"
 #include "cli/quoted_text.h"
 
@@ -132,25 +133,6 @@ std::string lines_text(const KeyChange& change) {
   return text;
 }
 
-std::string lines_of(const KeyChange& change) {
-  const bool is_text = (!change.before || is_plain_text(change.before->value)) &&
-                       (!change.after || is_plain_text(change.after->value));
-  const bool same_lease = !change.before || !change.after || change.before->lease == change.after->lease;
-  const bool same_flags = !change.before || !change.after || change.before->flags == change.after->flags;
-  if (is_text && same_lease && same_flags && (has_lines(change.before) || has_lines(change.after)))
-    return lines_text(change);
-  std::string text;
-  for (const auto& [mark, version] : {std::pair("- ", &change.before), {"+ ", &change.after}}) {
-    if (!*version) continue;
-    text += mark + key_text(change.key) + " = " + changed_value_text((*version)->value);
-    if (!same_lease)
-      text += (*version)->lease ? "  (lease " + lease_text((*version)->lease) + ")" : "  (no lease)";
-    if (!same_flags) text += "  (flags " + std::to_string((*version)->flags) + ")";
-    text += "\n";
-  }
-  return text;
-}
-
 Json version_json(const std::optional<Version>& version) {
   if (!version) return {};
   Json json;
@@ -160,7 +142,48 @@ Json version_json(const std::optional<Version>& version) {
   return json;
 }
 
+std::string painted_diff(std::string_view plain, const Output& output) {
+  std::string text;
+  for (const std::string_view line : split(plain)) {
+    const bool is_added = line.starts_with('+');
+    text += is_added || line.starts_with('-') ? output.painted(line, is_added ? Colour::kGreen : Colour::kRed)
+                                              : std::string(line);
+    text += '\n';
+  }
+  return text;
+}
+
+constexpr std::size_t kPrintedBatchBytes = 64 * limits::kKiB;
+
+void print_text_difference(Output& output, const Difference& difference) {
+  std::string text = "--- " + printable(difference.from) + "\n+++ " + printable(difference.to) + "\n";
+  for (const KeyChange& change : difference.changes) {
+    text += to_text(change);
+    if (text.size() < kPrintedBatchBytes && &change != &difference.changes.back()) continue;
+    output.write(output.is_terminal() ? painted_diff(text, output) : text);
+    text.clear();
+  }
+}
+
+void print_json_difference(Output& output, const Difference& difference, const Json& last_fields) {
+  const auto revision = [](std::uint64_t value) { return value == 0 ? "null" : std::to_string(value); };
+  std::string text = "{\"from\":" + revision(difference.from_revision) +
+                     ",\"to\":" + revision(difference.to_revision) + ",\"changes\":[";
+  for (const KeyChange& change : difference.changes) {
+    text += to_json(change).dump();
+    if (&change != &difference.changes.back()) text += ',';
+    if (text.size() >= kPrintedBatchBytes) output.write(std::exchange(text, {}));
+  }
+  const std::string fields = last_fields.dump(-1, ' ', false, Json::error_handler_t::replace);
+  output.write(text + (last_fields.empty() ? "]}" : "]," + fields.substr(1)) + "\n");
+}
+
 }  // namespace
+
+KeyChange change_between(const client::KeyValue* before, const client::KeyValue* after) {
+  return {before != nullptr ? before->key : after->key, version_of(before), version_of(after),
+          before != nullptr ? before->mod_revision : 0, std::max(held_by(before), held_by(after))};
+}
 
 std::vector<KeyChange> changes_between(const std::vector<client::KeyValue>& before,
                                        const std::vector<client::KeyValue>& after) {
@@ -172,8 +195,7 @@ std::vector<KeyChange> changes_between(const std::vector<client::KeyValue>& befo
     const bool is_fresh = fresh != after.end() && (old == before.end() || fresh->key <= old->key);
     const client::KeyValue* const was = is_old ? &*old++ : nullptr;
     const client::KeyValue* const is = is_fresh ? &*fresh++ : nullptr;
-    KeyChange change{was != nullptr ? was->key : is->key, version_of(was), version_of(is),
-                     was != nullptr ? was->mod_revision : 0, std::max(held_by(was), held_by(is))};
+    KeyChange change = change_between(was, is);
     if (change.before != change.after) changes.push_back(std::move(change));
   }
   return changes;
@@ -182,7 +204,7 @@ std::vector<KeyChange> changes_between(const std::vector<client::KeyValue>& befo
 std::string to_text(const Difference& difference) {
   if (difference.changes.empty()) return "";
   std::string text = "--- " + printable(difference.from) + "\n+++ " + printable(difference.to) + "\n";
-  for (const KeyChange& change : difference.changes) text += lines_of(change);
+  for (const KeyChange& change : difference.changes) text += to_text(change);
   return text;
 }
 
@@ -211,6 +233,40 @@ Json to_json(const Difference& difference) {
     one["after"] = version_json(change.after);
   }
   return json;
+}
+
+std::string to_text(const KeyChange& change) {
+  const bool is_text = (!change.before || is_plain_text(change.before->value)) &&
+                       (!change.after || is_plain_text(change.after->value));
+  const bool same_lease = !change.before || !change.after || change.before->lease == change.after->lease;
+  const bool same_flags = !change.before || !change.after || change.before->flags == change.after->flags;
+  if (is_text && same_lease && same_flags && (has_lines(change.before) || has_lines(change.after)))
+    return lines_text(change);
+  std::string text;
+  for (const auto& [mark, version] : {std::pair("- ", &change.before), {"+ ", &change.after}}) {
+    if (!*version) continue;
+    text += mark + key_text(change.key) + " = " + changed_value_text((*version)->value);
+    if (!same_lease)
+      text += (*version)->lease ? "  (lease " + lease_text((*version)->lease) + ")" : "  (no lease)";
+    if (!same_flags) text += "  (flags " + std::to_string((*version)->flags) + ")";
+    text += "\n";
+  }
+  return text;
+}
+
+Json to_json(const KeyChange& change) {
+  Json json;
+  set_bytes(json, "key", change.key);
+  json["before"] = version_json(change.before);
+  json["after"] = version_json(change.after);
+  return json;
+}
+
+void print_difference(Output& output, const Difference& difference, const std::string& last_line,
+                      const Json& last_fields) {
+  if (output.format() == Format::kJson) return print_json_difference(output, difference, last_fields);
+  print_text_difference(output, difference);
+  output.write(last_line);
 }
 
 }  // namespace holdfast::cli

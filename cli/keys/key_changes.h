@@ -27,6 +27,8 @@ struct KeyChange {
   HeldBy held = HeldBy::kNothing;  ///< before or after the change
 };
 
+/// Null stands for a key that does not exist. Requires: one of the two exists.
+KeyChange change_between(const client::KeyValue* before, const client::KeyValue* after);
 /// Both in order of key, and so is the result.
 std::vector<KeyChange> changes_between(const std::vector<client::KeyValue>& before,
                                        const std::vector<client::KeyValue>& after);
@@ -47,5 +49,14 @@ std::string to_text(const Difference& difference);
 /// The same, red and green where `output` has colours.
 std::string to_text(const Difference& difference, const Output& output);
 Json to_json(const Difference& difference);
+
+/// In a form like that of the diff command. A text of several lines shows the lines that differ.
+std::string to_text(const KeyChange& change);
+Json to_json(const KeyChange& change);
+
+/// Prints the changes in batches, because the complete output can be much larger than the changes.
+/// Text ends with `last_line`, and the JSON object ends with `last_fields`.
+void print_difference(Output& output, const Difference& difference, const std::string& last_line = "",
+                      const Json& last_fields = Json::object());
 
 }  // namespace holdfast::cli

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/input_file.h"
+#include "cli/keys/spring_profiles.h"
 
 namespace holdfast::cli {
 
@@ -64,34 +65,90 @@ std::pair<std::string_view, std::string_view> split_property(std::string_view li
   return {line.substr(0, end), value};
 }
 
-}  // namespace
+class PropertiesReader {
+ public:
+  client::Result<FileDocuments> read(std::string_view text) {
+    for (std::size_t number = 1; !text.empty(); ++number) {
+      const std::size_t first = number;
+      const bool is_indented = is_property_space(text.front());
+      std::string_view part = take_property_line(text);
+      if (part.starts_with('#') || part.starts_with('!')) {
+        read_comment(part, number, is_indented);
+        continue;
+      }
+      previous_comment_ = 0;
+      std::string line;
+      for (; ends_with_escape(part); ++number, part = take_property_line(text))
+        line += part.substr(0, part.size() - 1);
+      line += part;
+      if (line.empty()) continue;
+      if (auto added = add(line, first, number); !added) return tl::unexpected(added.error());
+    }
+    end_document();
+    return std::move(documents_);
+  }
 
-client::Result<KeySet> parse_properties(std::string_view text) {
-  Definitions definitions;
-  std::size_t line_with_trailing_space = 0;
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t first = number;
-    std::string_view part = take_property_line(text);
-    if (part.starts_with('#') || part.starts_with('!')) continue;
-    std::string line;
-    for (; ends_with_escape(part); ++number, part = take_property_line(text))
-      line += part.substr(0, part.size() - 1);
-    line += part;
-    if (line.empty()) continue;
+ private:
+  /// Spring ignores a separator next to another comment, because it can be the border of a heading.
+  void read_comment(std::string_view comment, std::size_t line, bool is_indented) {
+    const bool is_separator =
+        comment.substr(1, 3) == "---" && skip_property_spaces(comment.substr(4)).empty();
+    if (is_separator) separator_line_ = line;
+    starts_document_ =
+        documents_.empty() || (is_separator && !is_indented && comment.front() != previous_comment_);
+    if (!starts_document_) previous_comment_ = comment.front();
+  }
+
+  client::Result<void> add(std::string_view line, std::size_t first, std::size_t last) {
+    if (std::exchange(starts_document_, false)) {
+      end_document();
+      documents_.push_back({first});
+    }
     const auto [escaped_name, escaped_value] = split_property(line);
     const auto name = unescape_property(escaped_name);
     const auto value = unescape_property(escaped_value);
     if (!name || !value) return line_error(first, R"(invalid \u escape; write \\ for a backslash)");
-    if (auto added = definitions.add(first, *name, *value); !added) return tl::unexpected(added.error());
-    if (line_with_trailing_space == 0 && !escaped_value.empty() && is_property_space(escaped_value.back()))
-      line_with_trailing_space = number;
+    if (++keys_ > kMaxImportKeys) return too_many_keys();
+    if (!escaped_value.empty() && is_property_space(escaped_value.back()) && trailing_space_line_ == 0)
+      trailing_space_line_ = last;
+    auto added = definitions_.add(first, *name, *value);
+    if (separator_line_ == 0) return added;
+    if (!added) return invalid(added.error().message + "; the file " + ignored_separator());
+    if (documents_.back().warnings.empty() && is_activation_key(*name))
+      documents_.back().warnings.push_back(ignored_separator());
+    return {};
   }
-  KeySet keys = definitions.take();
-  if (line_with_trailing_space != 0) {
-    keys.warnings.push_back("has trailing spaces, first on line " + std::to_string(line_with_trailing_space) +
-                            "; they are part of the value, as in Java");
+
+  std::string ignored_separator() const {
+    return "has a separator on line " + std::to_string(separator_line_) +
+           " that Spring ignores, because it is indented or next to a comment; correct that, and use "
+           "--profile";
   }
-  return keys;
+
+  void end_document() {
+    separator_line_ = 0;
+    if (documents_.empty()) return;
+    documents_.back().values = definitions_.take().values;
+    if (const std::size_t line = std::exchange(trailing_space_line_, 0); line != 0) {
+      documents_.back().warnings.push_back("has trailing spaces, first on line " + std::to_string(line) +
+                                           "; they are part of the value, as in Java");
+    }
+  }
+
+  FileDocuments documents_;
+  std::size_t keys_ = 0;
+  bool starts_document_ = true;  // the next name does
+  char previous_comment_ = 0;    // the first character of the previous line, if that line is a comment
+  // Of the current document. A line number of 0 means none.
+  Definitions definitions_;
+  std::size_t separator_line_ = 0;
+  std::size_t trailing_space_line_ = 0;
+};
+
+}  // namespace
+
+client::Result<FileDocuments> parse_properties(std::string_view text) {
+  return PropertiesReader().read(text);
 }
 
 }  // namespace holdfast::cli

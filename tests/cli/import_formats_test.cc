@@ -16,7 +16,7 @@ using ImportedValues = std::map<std::string, std::string>;
 
 client::Result<ImportFile> import_text(const std::string& name, const std::string& text,
                                        std::optional<FileFormat> format = {}) {
-  return parse_import_file(value(decode_text(text)), name, format);
+  return parse_import_file(text, name, format);
 }
 ImportedValues imported(const std::string& name, const std::string& text) {
   return value(import_text(name, text)).keys.values;
@@ -166,7 +166,7 @@ TEST_CASE("YAML's aliases and merge keys are expanded") {
 
 TEST_CASE("YAML that has no equivalent in keys is rejected with its line") {
   CHECK(imported("a.yaml", "---\n---\na: 1\n---\n").size() == 1);
-  for (const auto& [text, error] : ImportedValues{{"a: 1\n---\nb: 2", "line 3: a second document"},
+  for (const auto& [text, error] : ImportedValues{{"a: 1\n---\nb: 2", "2 documents (1: line 1; 2: line 3)"},
                                                   {"- a", "line 1: the top level"},
                                                   {"a: {{ b }}", "line 1: a name cannot be"},
                                                   {"a: !Ref b", "line 1: the tag !Ref"},
@@ -209,6 +209,33 @@ TEST_CASE("the size and the depth of a nested file are bounded") {
   CHECK_THAT(import_error("a.toml", repeat_text("[[a]]\n", 100'001)), Contains("names tables more than"));
   CHECK_THAT(import_error("a.yaml", repeat_text("%TAG ! x\n", 1001)), Contains("%TAG directives"));
   CHECK_THAT(import_error("a.yaml", std::string(9 << 20, 'x')), Contains("larger than 8"));
+}
+
+TEST_CASE("only comments may be in another encoding") {
+  // Latin-1, GBK, and Shift JIS with a backslash as its second byte.
+  for (const std::string word : {"gr\xF6\xDF", "\xC5\xE4\xD6\xC3", "\x95\x5C"}) {
+    for (const auto& [name, text] :
+         ImportedValues{{"a.yaml", "# " + word + "\na: 1 # " + word},
+                        {"a.toml", "# " + word + "\na = 1 # " + word},
+                        {"a.env", "# " + word + "\na=1 # " + word},
+                        {"a.properties", "! " + word + "\na=1"},
+                        {"a.json", "// " + word + "\n{\"a\": /*" + word + "*/ 1}"},
+                        {"export", "/*" + word + R"(*/{"entries":[{"key":"a","value":"1"}]})"}}) {
+      CHECK(imported(name, text) == ImportedValues{{"a", "1"}});
+    }
+  }
+  for (const auto& [name, text] : ImportedValues{{"a.yaml", "a: | # \xE4\n  # \xE4"},
+                                                 {"list.yaml", "# \xE4\na: [\xE4]"},
+                                                 {"a.toml", "# \xE4\na = '# \xE4'"},
+                                                 {"a.env", "# \xE4\n\xE4=1"},
+                                                 {"a.properties", "a=\\\n# \xE4"},
+                                                 {"a.json", "// \xE4\n{\"\xE4\": 1}"},
+                                                 {"export", "\n{\"prefix\":\"\xE4\",\"entries\":[]}"}}) {
+    CHECK_THAT(import_error(name, text), Contains("invalid UTF-8 on line 2, outside a comment"));
+  }
+  const KeySet mixed = value(import_text("a.env", "a=\u00e9 # \xE4")).keys;
+  CHECK(mixed.values.at("a") == "\u00e9");
+  CHECK_THAT(mixed.warnings.at(0), Contains("were read as UTF-8"));
 }
 
 }  // namespace

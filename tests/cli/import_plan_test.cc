@@ -25,6 +25,13 @@ std::vector<client::KeyValue> entries(const Values& values, std::uint64_t revisi
   return entries;
 }
 
+/// Each entry is a page of its own.
+ReadPage single_pages(const std::vector<client::KeyValue>& all) {
+  return [all, next = std::size_t{0}]() mutable {
+    return next < all.size() ? std::vector{all[next++]} : std::vector<client::KeyValue>();
+  };
+}
+
 struct Found {
   Values result;
   std::vector<std::string> both, left_out;
@@ -36,11 +43,18 @@ Found plan(const std::optional<Values>& exported, const Values& file, const Valu
   const KeySet keys{"app/", file, 5};
   const auto now = entries(present, 9);
   const auto then = entries(exported.value_or(Values()), 5);
-  const ImportPlan plan = plan_import({keys, has_file_contents, now, exported ? &then : nullptr}, rules);
+  const ImportPlan plan =
+      plan_import({keys, has_file_contents, single_pages(now), exported ? single_pages(then) : nullptr},
+                  rules)
+          .value();
   Found found;
-  for (const client::KeyValue& entry : plan.result) found.result.emplace(entry.key.substr(4), entry.value);
-  for (const ChangedByBoth& key : plan.both) found.both.push_back(key.key);
-  found.left_out = plan.left_out;
+  found.result = present;
+  for (const KeyChange& change : plan.changes) {
+    found.result.erase(change.key.substr(4));
+    if (change.after) found.result.emplace(change.key.substr(4), change.after->value);
+  }
+  for (const ChangedByBoth& key : plan.both.first) found.both.push_back(key.key);
+  found.left_out = plan.left_out.first;
   return found;
 }
 
@@ -92,11 +106,11 @@ TEST_CASE("a held key is skipped and causes no merge conflict") {
   const auto then = entries({{"backup", "1"}, {"leader", "1"}}, 5);
   auto now = entries({{"backup", "2"}, {"leader", "2"}}, 9);
   for (client::KeyValue& entry : now) entry.session = {7};
-  const ImportPlan merged = plan_import({file, false, now, &then}, kMergeAndDelete);
-  CHECK(merged.both.empty());
+  const ImportPlan merged =
+      plan_import({file, false, single_pages(now), single_pages(then)}, kMergeAndDelete).value();
+  CHECK(merged.both.count == 0);
   CHECK(merged.skipped.size() == 2);
-  REQUIRE(merged.result.size() == 2);
-  CHECK(merged.result.back().value == "2");
+  CHECK(merged.changes.empty());
 }
 
 TEST_CASE("a merge writes flags only if they were edited in the file") {
@@ -107,13 +121,22 @@ TEST_CASE("a merge writes flags only if they were edited in the file") {
     auto now = entries({{"a", "1"}}, 9);
     then.front().flags = 1;
     now.front().flags = present;
-    return plan_import({file, false, now, &then}, kMerge);
+    return plan_import({file, false, single_pages(now), single_pages(then)}, kMerge).value();
   };
-  CHECK(merge("1", 2, 1).result.front().flags == 2);
-  CHECK(merge("1", 2, 1).both.empty());
-  CHECK(merge("edited", 1, 3).result.front().flags == 3);
-  CHECK(merge("edited", 1, 3).both.empty());
-  CHECK(merge("1", 2, 3).both.size() == 1);
+  CHECK(merge("1", 2, 1).changes.at(0).after.value().flags == 2);
+  CHECK(merge("1", 2, 1).both.count == 0);
+  CHECK(merge("edited", 1, 3).changes.at(0).after.value().flags == 3);
+  CHECK(merge("edited", 1, 3).both.count == 0);
+  CHECK(merge("1", 2, 3).both.count == 1);
+}
+
+TEST_CASE("an import fails if a state that it needs cannot be read") {
+  const KeySet file{"app/", {{"a", "1"}}, 5};
+  const ReadPage stored = single_pages(entries({{"a", "2"}}, 9));
+  const ReadPage failing = [] { return invalid("cannot be read"); };
+  CHECK_FALSE(plan_import({file, false, failing, stored}, kSet));
+  CHECK_FALSE(plan_import({file, false, stored, failing}, kMerge));
+  CHECK(plan_import({file, false, stored, failing}, kSet).value().both.count == 1);
 }
 
 }  // namespace

@@ -67,6 +67,35 @@ class Import(SingleNode):
             self.assert_refused(self.run_cli("import", path, "--prefix", f"{self.name}/", "--delete"), 2, message)
         self.assertEqual(self.values(), {"a": "1"})
 
+    def test_profiles_or_numbers_select_the_documents_of_a_file(self):
+        self.path.write_bytes(b"# gr\xf6\xdfe\na: 1\n---\nspring.profiles: prod & eu\na: 2\n---\nspring.profiles: dev\na: 3\n")
+        words = (self.path, "--prefix", f"{self.name}/", "--format", "yaml")
+        for options, value in (("--profile prod,eu", "2"), ("--profile prod", "1"), ("--profile eu --profile prod", "2"),
+                               ("--document 1,3", "3")):
+            self.ok("import", *options.split(), *words)
+            self.assertEqual(self.values(), {"a": value})
+        for options in ((), ("--profile", ""), ("--profile", "dev", "--document", "1")):
+            self.assert_refused(self.run_cli("import", *words, *options), 2, "--profile")
+        self.assert_refused(self.run_cli("import", self.path, "--profile", "dev"), 2, "--format")
+
+    def test_stored_keys_that_the_file_lacks_are_counted(self):
+        self.put({"color": "blue", "db/host": "a", "db/user": "app"})
+        self.write({"db/host": "b", "db/port": "1"})
+        for words in (("--dry-run",), ()):
+            self.assert_refused(self.run_cli("import", self.path, *words), 0, "2 keys not in the file", "--delete")
+        for words in (("--delete",), ()):
+            self.assertEqual(self.run_cli("import", self.path, *words).err, b"")
+
+    def test_a_merge_compares_keys_on_all_pages(self):
+        values = {str(number): "x" * 400_000 for number in range(8)}
+        self.write(values)
+        base = self.ok("import", self.path)["revision"]
+        self.put({"0": "theirs", "6": "theirs"})
+        del values["5"]
+        self.write(values | {"7": "mine"}, revision=base)
+        changes = self.ok("import", self.path, "--merge", "--delete")["changes"]
+        self.assertEqual([change["key"] for change in changes], [f"{self.name}/5", f"{self.name}/7"])
+
     def test_a_merge_keeps_what_others_have_changed(self):
         self.put({"color": "blue", "timeout": "10s"})
         self.ok("export", f"{self.name}/", "--output", self.path)
@@ -166,7 +195,8 @@ class Import(SingleNode):
             with self.subTest(recorded=recorded, key=key, prefix=prefix):
                 self.write({key: "80"}, prefix=recorded)
                 done = self.run_cli("import", self.path, "--prefix", prefix, "--dry-run")
-                self.assertEqual((done.status, done.err), (0, b""), done)
+                self.assertEqual(done.status, 0, done)
+                self.assertNotIn(b"warning", done.err)
 
     def test_variables_may_be_joined_to_their_prefix(self):
         for name in ("color", "size"):

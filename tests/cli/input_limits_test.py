@@ -65,6 +65,16 @@ class InputLimits(SingleNode):
         self.assert_rejected("extra argument", "txn", self.file("get" + " a" * 30_000_000))
         self.assert_rejected("more than 100000 tags", "render", f"{self.file('{{!}}' * 3_000_000)}:-", "--once")
 
+    @measures_memory
+    def test_an_import_needs_memory_in_proportion_to_the_limits(self):
+        """An eighth of the keys that a file can contain fit in an eighth of 1 GiB."""
+        path = self.file("".join(f"K{number}=1\n" for number in range(250_000)), "many.env")
+        for mebibytes, output, status in ((128, "text", 0), (128, "json", 0), (24, "text", 3)):
+            command = ["prlimit", "--core=0", f"--data={mebibytes * MIB}", BIN / "holdfast", "-o", output,
+                       "import", path, "--prefix", "many/", "--dry-run"]
+            done = subprocess.run(command, capture_output=True, env=self.cluster.environment(), timeout=120, check=False)
+            self.assertEqual((done.returncode, b"out of memory" in done.stderr), (status, status != 0), done.stderr)
+
     def test_deep_nesting_is_rejected(self):
         self.assert_rejected("more than 64 levels", "import", self.file("[" * 1_000_000))
         self.assert_rejected("more than 32 levels", "render", f"{self.file('{{#key k}}' * 10_000)}:-", "--once")

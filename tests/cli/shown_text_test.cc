@@ -57,17 +57,14 @@ TEST_CASE("a difference shows what goes and what comes") {
   REQUIRE(changes.size() == 3);
   CHECK(changes[0].revision == 5);
   CHECK(changes[2].revision == 0);
-  CHECK(to_text(Difference{"x", "y", 5, 7, changes}) ==
-        "--- x\n+++ y\n- a = 1\n+ a = 9\n- c = 3\n+ d = \"\"\n");
-  CHECK(to_text(Difference{"x", "y"}).empty());
-  CHECK(to_json(Difference{"x", "y", 5, 0, {changes[1]}}).dump() ==
-        R"({"from":5,"to":null,"changes":[{"key":"c","before":{"value":"3","lease":""},"after":null}]})");
+  CHECK(to_text(changes[0]) + to_text(changes[1]) + to_text(changes[2]) ==
+        "- a = 1\n+ a = 9\n- c = 3\n+ d = \"\"\n");
+  CHECK(to_json(changes[1]).dump() == R"({"key":"c","before":{"value":"3","lease":""},"after":null})");
 }
 
 TEST_CASE("of a text with lines only those that differ are shown") {
   const auto shown = [](const std::string& before, const std::string& after) {
-    return to_text(Difference{"x", "y", 1, 2, changes_between({entry("a", before)}, {entry("a", after)})})
-        .substr(12);
+    return to_text(changes_between({entry("a", before)}, {entry("a", after)}).at(0));
   };
   CHECK(shown("1\n2\n3\n4\n5\n6\n7\n", "1\n2\n3\n4\nfive\n6\n7\n") ==
         "  a:\n      ...\n      3\n      4\n-     5\n+     five\n      6\n      7\n");
