@@ -1,6 +1,6 @@
 # The targets with a driver that needs no libFuzzer: it replays corpora and regressions, in every build.
 set(fault_vfs ${CMAKE_SOURCE_DIR}/tests/storage/fault_vfs.cc ${CMAKE_SOURCE_DIR}/tests/storage/faulty_disk.cc)
-holdfast_test(fuzz PRECOMPILED test_calls SOURCES ${fault_vfs} EXCLUDE libfuzzer_entry.cc LINK holdfast_server)
+holdfast_test(fuzz PRECOMPILED test_calls SOURCES ${fault_vfs} EXCLUDE libfuzzer_entry.cc LINK holdfast_server holdfast_cli)
 # Without HAVE_STDBOOL_H, ldns redefines bool for the rest of the unit.
 target_compile_definitions(test_fuzz PRIVATE HAVE_STDBOOL_H HOLDFAST_FUZZ_INPUTS="${CMAKE_CURRENT_SOURCE_DIR}")
 
@@ -26,4 +26,5 @@ if(HOLDFAST_FUZZ)
   add_fuzzer(dns_query SOURCES dns_query.cc LINK holdfast_rpc_dns)
   add_fuzzer(consul_filter SOURCES consul_filter.cc LINK holdfast_rpc_consul)
   add_fuzzer(etcd_snapshot SOURCES etcd_snapshot.cc LINK holdfast_import)
+  add_fuzzer(input_files SOURCES input_files.cc LINK holdfast_cli)
 endif()

@@ -33,6 +33,8 @@ void dns_query(std::string_view bytes);
 void consul_filter(std::string_view bytes);
 /// A database of etcd, imported and loaded into a machine.
 void etcd_snapshot(std::string_view bytes);
+/// A file for the command, read in every format of import and as a template.
+void input_files(std::string_view bytes);
 
 struct Target {
   const char* name;
@@ -53,6 +55,7 @@ std::vector<std::string> wal_scan_seeds();
 std::vector<std::string> dns_query_seeds();
 std::vector<std::string> consul_filter_seeds();
 std::vector<std::string> etcd_snapshot_seeds();
+std::vector<std::string> input_files_seeds();
 
 inline const std::vector<Target>& targets() {
   static const std::vector<Target> all = {
@@ -68,6 +71,7 @@ inline const std::vector<Target>& targets() {
       {"dns_query", dns_query, dns_query_seeds},
       {"consul_filter", consul_filter, consul_filter_seeds},
       {"etcd_snapshot", etcd_snapshot, etcd_snapshot_seeds},
+      {"input_files", input_files, input_files_seeds},
   };
   return all;
 }
