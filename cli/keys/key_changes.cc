@@ -201,40 +201,6 @@ std::vector<KeyChange> changes_between(const std::vector<client::KeyValue>& befo
   return changes;
 }
 
-std::string to_text(const Difference& difference) {
-  if (difference.changes.empty()) return "";
-  std::string text = "--- " + printable(difference.from) + "\n+++ " + printable(difference.to) + "\n";
-  for (const KeyChange& change : difference.changes) text += to_text(change);
-  return text;
-}
-
-std::string to_text(const Difference& difference, const Output& output) {
-  const std::string plain = to_text(difference);
-  std::string text;
-  for (const std::string_view line : split(plain)) {
-    const bool is_added = line.starts_with('+');
-    text += is_added || line.starts_with('-') ? output.painted(line, is_added ? Colour::kGreen : Colour::kRed)
-                                              : std::string(line);
-    text += '\n';
-  }
-  return text;
-}
-
-Json to_json(const Difference& difference) {
-  const auto revision = [](std::uint64_t value) { return value == 0 ? Json() : Json(value); };
-  Json json;
-  json["from"] = revision(difference.from_revision);
-  json["to"] = revision(difference.to_revision);
-  json["changes"] = Json::array();
-  for (const KeyChange& change : difference.changes) {
-    Json& one = json["changes"].emplace_back();
-    set_bytes(one, "key", change.key);
-    one["before"] = version_json(change.before);
-    one["after"] = version_json(change.after);
-  }
-  return json;
-}
-
 std::string to_text(const KeyChange& change) {
   const bool is_text = (!change.before || is_plain_text(change.before->value)) &&
                        (!change.after || is_plain_text(change.after->value));

@@ -43,13 +43,6 @@ struct Difference {
   std::vector<SkippedKey> skipped = {};  ///< held keys that a rollback or an import would otherwise change
 };
 
-/// In a form like that of the diff command; nothing without changes. Texts of several lines show the lines
-/// that differ.
-std::string to_text(const Difference& difference);
-/// The same, red and green where `output` has colours.
-std::string to_text(const Difference& difference, const Output& output);
-Json to_json(const Difference& difference);
-
 /// In a form like that of the diff command. A text of several lines shows the lines that differ.
 std::string to_text(const KeyChange& change);
 Json to_json(const KeyChange& change);
