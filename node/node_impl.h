@@ -180,6 +180,7 @@ class Node::Impl final : public DriverListener {
                            *machine_,
                            driver_,
                            ports_.checkpoint_store,
+                           receiver_,
                            ports_.logging};
   RepairGrants repair_grants_{options_.raft.election_timeout};
   DiskGuard disk_{options_, *machine_, driver_, sender_, repair_, shutdown_, ports_.logging};

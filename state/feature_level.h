@@ -58,6 +58,7 @@ constexpr std::uint16_t kAddressReuse = kLeaseOrder;
 constexpr std::uint16_t kReasons = kLeaseOrder;
 constexpr std::uint16_t kDeferredRuns = kDeferredRunsLevel;  ///< a holder that had to wait starts its run
 constexpr std::uint16_t kMaximumHold = kDeferredRuns;
+constexpr std::uint16_t kDeletedRanges = kDeferredRuns;  ///< a checkpoint merges compacted deletions
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "auth/auth_memory.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "node/memory/memory_demand.h"
