@@ -173,6 +173,11 @@ void ConfigTable::redo(std::span<const Change> changes) {
   for (const Change& change : changes) redo(change);
 }
 
+void ConfigTable::redo_deletions(const KeyRange& keys, Revision through) {
+  for (auto [row, end] = range(keys); row != end;)
+    redo(Change(KeyValue::deletion(row++->first, through.next())));
+}
+
 /// That there was a change is known from load_change().
 void ConfigTable::redo(const Change& change) {
   const auto row = row_of(change.key());

@@ -144,6 +144,8 @@ class ConfigTable {
   void loaded(Revision through, Revision checkpoint);
   /// Makes changes that the loaded rows may lack, or may have.
   void redo(std::span<const Change> changes);
+  /// As redo(), for a deletion of every key in the range that was last changed at or before `through`.
+  void redo_deletions(const KeyRange& keys, Revision through);
   /// There are no more of them.
   void redone();
 

@@ -1,6 +1,7 @@
 #include "config/stale_row_tracker.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -65,10 +66,21 @@ std::vector<StaleRowTracker::Taken> StaleRowTracker::take(const Rows& rows, std:
   return taken;
 }
 
+void StaleRowTracker::put_back(std::vector<std::string> keys) {
+  if (!walking_) {
+    if (keys.empty()) return;
+    walking_ = true;
+    through_ = previous_through_;
+    lag_at_begin_ = previous_lag_;
+  }
+  std::move(keys.rbegin(), keys.rend(), std::back_inserter(keys_));
+  std::ranges::move(std::exchange(erased_, {}), std::back_inserter(keys_));
+}
+
 void StaleRowTracker::end() {
   walking_ = false;
-  through_ = began_at_;
-  lag_at_begin_ = {};
+  previous_through_ = std::exchange(through_, began_at_);
+  previous_lag_ = std::exchange(lag_at_begin_, {});
   keys_ = std::vector<std::string>();
   next_.reset();
 }

@@ -51,6 +51,9 @@ class StaleRowTracker {
   /// none before the walk has ended: it looks at no more than kLooks rows at a time. A row that is removed
   /// may not be in the image.
   std::vector<Taken> take(const Rows& rows, std::size_t most);
+  /// The rows of these keys were taken for one checkpoint, in this order, but were not written. Their walk
+  /// continues, and first removes the rows of all deleted keys.
+  void put_back(std::vector<std::string> keys);
 
   /// The table is loaded from a checkpoint at `checkpoint`, whose rows lack nothing up to `through`.
   void loaded(Revision through, Revision checkpoint);
@@ -79,6 +82,10 @@ class StaleRowTracker {
   Revision through_;
   Revision newest_taken_;            // no row of a later revision is in the checkpoint
   std::vector<std::string> erased_;  // that may be in the checkpoint, since the last walk began
+
+  // As they were before the last walk ended, for put_back().
+  Revision previous_through_;
+  Changes previous_lag_;
 
   bool walking_ = false;
   Revision began_at_;

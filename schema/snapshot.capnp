@@ -19,7 +19,7 @@ struct KeyExtras { slot @0 :UInt32; flags @1 :UInt64; lockIndex @2 :UInt64; hold
 struct HistoryChange {
   deleted @0 :Bool;
   key @1 :Data;
-  value @2 :Data;
+  value @2 :Data;                  # of a compacted deletion, from feature level 13 on: the end of its range, if any
   createRevision @3 :UInt64;
   modRevision @4 :UInt64;
   version @5 :UInt64;

@@ -18,6 +18,13 @@ Error stopping() {
   return {Errc::kStopping, "this member is stopping; request the backup from another member", {}};
 }
 
+Error no_space_for_backup() {
+  return {Errc::kStorage,
+          "not enough disk space to create a backup in the data directory; free some space, or use another "
+          "member",
+          {}};
+}
+
 }  // namespace
 
 /// One of them, and its thread.
@@ -82,7 +89,22 @@ void Backups::make(Callback<void(Result<node::BackupFile>)> done) {
 }
 
 void Backups::checkpoint(std::uint64_t id) {
-  node_.write_checkpoint(lifetime_.guard([this, id] { pin(id); }));
+  if (checkpoints_.stopped()) return;
+  awaiting_checkpoint_.insert(id);
+  auto stalled = [post = post_, task = lifetime_.guard([this] { checkpoint_stalled(); })]() mutable {
+    post(std::move(task));
+  };
+  checkpoints_.run([stalled = std::move(stalled)](storage::CheckpointFiles& files) mutable {
+    files.stalled = std::move(stalled);
+  });
+  node_.write_checkpoint(lifetime_.guard([this, id] {
+    if (awaiting_checkpoint_.erase(id) > 0) pin(id);
+  }));
+}
+
+void Backups::checkpoint_stalled() {
+  for (const std::uint64_t id : std::exchange(awaiting_checkpoint_, {}))
+    made(id, fail(no_space_for_backup()));
 }
 
 void Backups::pin(std::uint64_t id) {
@@ -99,9 +121,7 @@ void Backups::write(std::uint64_t id, storage::SnapshotCopies::Pin pin) {
     if (backup.is_broken_off()) return fail(stopping());
     if (pin->is_revoked) return fail(storage::checkpoint_unavailable());
     if (space_.has_room_for_backups()) return {};
-    return fail(Errc::kStorage,
-                "not enough disk space to create a backup in the data directory; free some space, or use "
-                "another member");
+    return fail(no_space_for_backup());
   };
   auto written = lifetime_.guard([this, id, pin](Result<node::BackupFile> file) {
     if (!checkpoints_.stopped()) checkpoints_.unpin(pin);

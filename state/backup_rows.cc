@@ -55,12 +55,20 @@ Result<void> BackupRows::add_history(const Blob& pack) {
     bytes_ -= kChangeBytes + change.key().size() + found->second.value().size();
     found->second = change;
   }
+  if (!last_change_) return {};  // the rows lack nothing of this pack
+  const auto ranges = decode_deleted_ranges(pack);
+  if (!ranges) return fail(ranges.error());
+  for (const auto& [begin, end] : *ranges) {
+    changes_.erase(changes_.lower_bound(begin), changes_.lower_bound(end));
+    removed_ranges_.push_back({kConfigTable, true, {begin, end}});
+    bytes_ += kChangeBytes + begin.size() + end.size();
+  }
   return {};
 }
 
 std::vector<RowChange> BackupRows::take_changes() {
-  std::vector<RowChange> rows;
-  rows.reserve(changes_.size());
+  std::vector<RowChange> rows = std::exchange(removed_ranges_, {});
+  rows.reserve(rows.size() + changes_.size());
   for (const auto& [key, change] : changes_) {
     RowChange& row = rows.emplace_back(RowChange{kConfigTable, !change.is_put(), {}});
     add_key(row.cells, key);

@@ -38,7 +38,7 @@ class BackupRows {
   /// Of the changes that take_changes() is going to give, about.
   std::size_t bytes() const { return bytes_; }
   /// What the packs since the last call make of the rows, in the order of their keys. To be written over what
-  /// earlier calls gave.
+  /// earlier calls gave. Removals of ranges come first, and have two cells: the first key and the end.
   std::vector<RowChange> take_changes();
 
   /// The same of the last packs, and the rows of `meta`. Errors: kCorrupt, if the history does not lead up to
@@ -53,6 +53,7 @@ class BackupRows {
   const std::uint64_t made_;
   std::map<std::string, std::uint64_t, std::less<>> meta_;        // as the checkpoint has it
   std::map<std::string, config::KeyValue, std::less<>> changes_;  // the last one of each key
+  std::vector<RowChange> removed_ranges_;
   std::size_t bytes_ = 0;
   Revision last_change_;  // of the history that was given
 };

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
+#include <unordered_set>
+#include <utility>
 
 #include "base/check.h"
 
@@ -44,6 +47,32 @@ History::Changes::const_iterator end_of_pack(History::Changes::const_iterator ne
   return std::find_if(next, end, [last](const config::Change& change) { return change.revision() != last; });
 }
 
+/// The last change always stays, because it proves to a loader that the history is complete.
+void reduce_pack(HistoryPack& pack, Revision first_read, const config::ConfigTable& table, bool merges) {
+  std::vector<config::Change> kept;
+  std::optional<config::KeyRange> absent;  // from the last kept deletion up to the next current key
+  std::size_t deletion = 0;                // its position
+  for (config::Change& change : pack.changes) {
+    const bool is_read = change.revision() >= first_read;
+    if (!is_read) change.before = {};
+    if (is_read || &change == &pack.changes.back()) {
+      kept.push_back(std::move(change));
+    } else if (change.is_put()) {
+      const config::KeyValue* const current = table.find(change.key());
+      if (current && current->mod_revision() == change.revision()) kept.push_back(std::move(change));
+    } else if (merges && absent && absent->contains(change.key())) {
+      std::string& end = pack.range_ends[deletion];
+      if (change.key() >= end) end.assign(change.key()).push_back('\0');
+    } else if (!table.find(change.key())) {
+      absent = config::KeyRange{std::string(change.key()), {}};
+      if (const auto [next, end] = table.range(*absent); next != end) absent->end = next->first;
+      deletion = kept.size();
+      kept.push_back(std::move(change));
+    }
+  }
+  pack.changes = std::move(kept);
+}
+
 }  // namespace
 
 void History::append(config::Change change) {
@@ -80,25 +109,46 @@ void History::freeze() {
   frozen_end_ = changes_.size();
 }
 
+void History::reduce(Revision first_read, const config::ConfigTable& table, bool merges) {
+  std::unordered_set<ValueId> unread;
+  for (auto value = replaced_.begin(); value != replaced_.end() && value->first < first_read; ++value)
+    unread.insert(value->second.id);
+  while (frozen_begin_ < frozen_end_ && changes_[frozen_begin_].revision() < first_read) {
+    HistoryPack& pack = reduced_.emplace_back(next_pack());
+    std::erase_if(pack.values, [&unread](const LargeValue& value) { return unread.contains(value.id); });
+    reduce_pack(pack, first_read, table, merges);
+  }
+}
+
+void History::unfreeze() {
+  frozen_begin_ = frozen_end_ = durable_end_;
+  replaced_taken_ = 0;
+}
+
 std::vector<HistoryPack> History::take(std::size_t most_packs) {
   std::vector<HistoryPack> packs;
-  while (packs.size() < most_packs && frozen_begin_ < frozen_end_) {
-    const auto first = changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_begin_);
-    const auto end = end_of_pack(first, changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_end_));
-    packs.push_back({first->revision(), std::prev(end)->revision(), std::vector<config::Change>(first, end)});
-    HistoryPack& pack = packs.back();
-    frozen_begin_ += pack.changes.size();
-    for (const config::Change& change : pack.changes) {
-      if (const ValueId id = change.value_id()) pack.values.push_back({id, change.shared_value()});
-    }
-    for (; !replaced_.empty() && replaced_.front().first <= pack.last; replaced_.pop_front())
-      pack.replaced.push_back(replaced_.front().second);
-  }
+  for (; packs.size() < most_packs && !reduced_.empty(); reduced_.pop_front())
+    packs.push_back(std::move(reduced_.front()));
+  while (packs.size() < most_packs && frozen_begin_ < frozen_end_) packs.push_back(next_pack());
   return packs;
+}
+
+HistoryPack History::next_pack() {
+  const auto first = changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_begin_);
+  const auto end = end_of_pack(first, changes_.cbegin() + static_cast<std::ptrdiff_t>(frozen_end_));
+  HistoryPack pack{first->revision(), std::prev(end)->revision(), std::vector<config::Change>(first, end)};
+  frozen_begin_ += pack.changes.size();
+  for (const config::Change& change : pack.changes) {
+    if (const ValueId id = change.value_id()) pack.values.push_back({id, change.shared_value()});
+  }
+  while (replaced_taken_ < replaced_.size() && replaced_[replaced_taken_].first <= pack.last)
+    pack.replaced.push_back(replaced_[replaced_taken_++].second);
+  return pack;
 }
 
 void History::checkpoint_durable(std::size_t keep_bytes) {
   INVARIANT(frozen_begin_ == frozen_end_, "a checkpoint without all its history became durable");
+  for (; replaced_taken_ > 0; --replaced_taken_) replaced_.pop_front();
   durable_end_ = frozen_end_;
   durable_bytes_ += frozen_bytes_;
   frozen_bytes_ = 0;

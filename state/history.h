@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <span>
+#include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -25,6 +27,9 @@ namespace holdfast::state {
 /// A change that somebody may be watching.
 using Event = std::variant<config::Change, registry::Change, lock::Change, catalog::Change>;
 
+/// The deletions that stand for a range of keys: the position of each in its pack, and the end of its range.
+using RangeEnds = std::map<std::size_t, std::string>;
+
 /// A few hundred changes in one durable row. A revision's changes are never split over two packs.
 struct HistoryPack {
   Revision first;  ///< of its first change
@@ -32,10 +37,11 @@ struct HistoryPack {
   std::vector<config::Change> changes;
   std::vector<LargeValue> values = {};  ///< that the changes have written
   std::vector<ReplacedValue> replaced = {};
+  RangeEnds range_ends = {};  ///< see History::reduce()
 };
 
 /// Returns: schema/snapshot.capnp, HistoryPack, with only the IDs of large values. Thread: any.
-Blob encode_history(const std::vector<config::Change>& changes);
+Blob encode_history(const std::vector<config::Change>& changes, const RangeEnds& range_ends = {});
 /// Returns: the changes of the keys in `range`. They lack their large values, as do the results of the
 /// functions below. Errors: kCorrupt.
 Result<std::vector<config::Change>> decode_history(const Blob& pack, const config::KeyRange& range = {});
@@ -43,6 +49,8 @@ Result<std::vector<config::Change>> decode_history(const Blob& pack, const confi
 Result<void> load_value(config::KeyValue& key, const ValueReader& read);
 /// As decode_history(), but without the replaced values, which can be as large as the whole state.
 Result<std::vector<config::Change>> decode_new_values(const Blob& pack);
+/// The ranges whose keys must be deleted after the pack's changes are redone. Errors: kCorrupt.
+Result<std::vector<config::KeyRange>> decode_deleted_ranges(const Blob& pack);
 
 /// Returns: the change of that key at that revision; null if there is none among them. `first`: of those that
 /// are not below it. Cost: deletions of a range are in the order of their keys; other commands make few
@@ -87,6 +95,13 @@ class History {
 
   /// What a checkpoint has to write: everything appended since the last freeze().
   void freeze();
+  /// No read needs the frozen changes below `first_read`, so take() returns only what lagging rows need of
+  /// them: the puts that are current, and the deletions of keys that are absent. With `merges`, one range
+  /// stands for adjacent deletions. Requires: `table` has not changed since freeze().
+  /// Ref: docs/internals/formats/image.md#reduced-packs
+  void reduce(Revision first_read, const config::ConfigTable& table, bool merges);
+  /// The packs that were taken since the last durable checkpoint were not written.
+  void unfreeze();
   /// Next packs of the frozen part, at most `most_packs`; empty when all were taken.
   std::vector<HistoryPack> take(std::size_t most_packs);
   /// The checkpoint with the frozen part is durable: memory is to keep about the newest `keep_bytes` of what
@@ -96,11 +111,14 @@ class History {
   bool trim();
 
  private:
+  HistoryPack next_pack();
   void drop(std::size_t most);
   bool keeps_too_much() const { return durable_end_ > 0 && durable_bytes_ > keep_bytes_; }
 
   Changes changes_;
-  std::deque<std::pair<Revision, ReplacedValue>> replaced_;  // until take() returns them
+  std::deque<std::pair<Revision, ReplacedValue>> replaced_;  // until they are in a durable checkpoint
+  std::size_t replaced_taken_ = 0;
+  std::deque<HistoryPack> reduced_;  // take() returns these first
   Revision first_in_memory_{1};
   // Positions in changes_: [0, durable_end_) is in a durable checkpoint, [frozen_begin_, frozen_end_) is
   // still to be taken for the next one, and what is behind frozen_end_ belongs to the one after it.

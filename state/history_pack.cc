@@ -186,7 +186,7 @@ constexpr std::size_t kReadsToPick = 256;
 }  // namespace
 
 /// A value that was replaced by a change of the same pack is there already.
-Blob encode_history(const std::vector<config::Change>& changes) {
+Blob encode_history(const std::vector<config::Change>& changes, const RangeEnds& range_ends) {
   constexpr std::size_t kChangeWords = schema::words_of<schema::HistoryChange>();
   std::vector<const config::Change*> replaced(changes.size());
   SlotWriter slots(changes.size());
@@ -201,6 +201,7 @@ Blob encode_history(const std::vector<config::Change>& changes) {
     words += kChangeWords + words_of_value(change.before);
     slots.set(replaced_slot(i), change.before);
   }
+  for (const auto& [place, end] : range_ends) words += schema::words_of_bytes(end);
   return written_message<schema::HistoryPack>(words + slots.words(), [&](schema::HistoryPack::Builder pack) {
     slots.write(pack);
     auto to = pack.initChanges(static_cast<unsigned>(changes.size()));
@@ -214,6 +215,7 @@ Blob encode_history(const std::vector<config::Change>& changes) {
         write(change.before, to[i].initReplaced());
       }
     }
+    for (const auto& [place, end] : range_ends) to[static_cast<unsigned>(place)].setValue(as_data(end));
   });
 }
 
@@ -252,6 +254,18 @@ Result<std::vector<config::Change>> decode_new_values(const Blob& pack) {
     for (const auto in : from.getChanges())
       changes.emplace_back(read(in, view_of(in.getKey()), slots, own_slot(changes.size())));
     return changes;
+  });
+}
+
+Result<std::vector<config::KeyRange>> decode_deleted_ranges(const Blob& pack) {
+  using Ranges = std::vector<config::KeyRange>;
+  return read_message<schema::HistoryPack>(pack, [](schema::HistoryPack::Reader from) -> Result<Ranges> {
+    Ranges ranges;
+    for (const auto in : from.getChanges()) {
+      if (in.getDeleted() && view_of(in.getValue()) > view_of(in.getKey()))
+        ranges.push_back({string_of(in.getKey()), string_of(in.getValue())});
+    }
+    return ranges;
   });
 }
 

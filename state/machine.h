@@ -128,7 +128,7 @@ class Machine {
     kAtIntervals,  ///< the machine is written to, and checkpoints are due by time
     kAtRest,       ///< nothing has changed for a while
     kLast,         ///< this checkpoint is the last: all of them, unless the stop would take long
-    kAll,          ///< the stored history is damaged, so no row may depend on it
+    kAll,          ///< no row may depend on the stored history: it is damaged, or disk space is short
   };
   /// Begins to bring them up, or goes on with it, if that pays now.
   /// Returns: whether take_config_rows() has something to do.
@@ -140,7 +140,11 @@ class Machine {
   std::vector<RowChange> take_config_rows(std::size_t most);
   bool is_walking_config() const;
   /// Returns: the index the checkpoint will stand at. Requires: the last frozen checkpoint was taken whole.
-  Index freeze();
+  /// No read needs the compacted changes below `first_read`: see History::reduce().
+  Index freeze(Revision first_read = {});
+  /// These rows, and the history, are all that was taken since the last durable checkpoint, and none of it
+  /// was written. The next checkpoint makes up for that, but leaves the lagging rows to later checkpoints.
+  void put_back(std::vector<RowChange> rows);
   /// At most about `most` changed rows; empty when all were taken.
   std::vector<RowChange> take_rows(std::size_t most);
   /// As take_rows, for the history.

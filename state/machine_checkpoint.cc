@@ -194,6 +194,7 @@ Machine::Impl::Meta Machine::Impl::meta() const {
 }
 
 bool Machine::Impl::walk_config(Walk walk) {
+  if (unwritten_rows_) return false;  // they would overwrite newer rows
   config::StaleRowTracker& rows = config.stale_rows();
   if (walk == Walk::kLast && std::min(rows.lag(), config.all().size()) > kMostLast) return false;
   if (rows.walking()) return true;
@@ -235,10 +236,11 @@ std::vector<RowChange> Machine::Impl::take_config_rows(std::size_t most) {
   return rows;
 }
 
-Index Machine::Impl::freeze() {
-  INVARIANT(frozen_meta_.empty(), "rows of the last checkpoint would be lost");
+Index Machine::Impl::freeze(Revision first_read) {
+  INVARIANT(frozen_rows_.empty(), "rows of the last checkpoint would be lost");
+  if (unwritten_rows_) frozen_rows_ = *std::exchange(unwritten_rows_, std::nullopt);
   for (const auto& [name, value] : meta()) {
-    frozen_meta_.push_back(row_change(kMetaTable, name, std::optional<std::uint64_t>(value)));
+    frozen_rows_.push_back(row_change(kMetaTable, name, std::optional<std::uint64_t>(value)));
   }
   leases.changes().freeze();
   registry.changes().freeze();
@@ -256,12 +258,28 @@ Index Machine::Impl::freeze() {
   history_marks.changes().freeze();
   for_each_tracked_table(*this, [](std::size_t, auto& table) { table.freeze(); });
   history.freeze();
+  history.reduce(std::min(first_read, first_watchable), config, feature_level >= level::kDeletedRanges);
   history_needed = std::min(first_watchable, config.stale_rows().through().next());
   return applied;
 }
 
+void Machine::Impl::put_back(std::vector<RowChange> rows) {
+  if (!unwritten_rows_) unwritten_rows_.emplace();
+  std::vector<std::string> lagging;
+  for (RowChange& row : rows) {
+    // A migrated row cannot lag, because the history may already refer to its value.
+    if (row.table == kConfigTable && row.value.id == 0) {
+      lagging.push_back(RowReader(row.cells).text());
+    } else if (row.table != kMetaTable) {
+      unwritten_rows_->push_back(std::move(row));
+    }
+  }
+  config.stale_rows().put_back(std::move(lagging));
+  history.unfreeze();
+}
+
 std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
-  std::vector<RowChange> rows = std::exchange(frozen_meta_, {});
+  std::vector<RowChange> rows = std::exchange(frozen_rows_, {});
   const auto left = [&] { return rows.size() < most ? most - rows.size() : 0; };
   append(rows, kLeasesTable, leases.changes().take(leases.all(), left()));
   if (HOLDFAST_SEEDED_BUG(checkpoint_keeps_what_was_deleted))
@@ -376,6 +394,9 @@ Result<void> Machine::Impl::load_history(const Blob& pack) {
   if (lacking == changes->end()) return {};
   if (!HOLDFAST_SEEDED_BUG(history_not_made_once_more)) config.redo({lacking, changes->end()});
   config_revision = changes->back().revision();
+  const auto ranges = decode_deleted_ranges(pack);
+  if (!ranges) return fail(ranges.error());
+  for (const config::KeyRange& range : *ranges) config.redo_deletions(range, config_revision);
   return {};
 }
 

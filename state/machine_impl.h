@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,8 @@ class Machine::Impl : public Tables {
 
   bool walk_config(Walk walk);
   std::vector<RowChange> take_config_rows(std::size_t most);
-  Index freeze();
+  Index freeze(Revision first_read);
+  void put_back(std::vector<RowChange> rows);
   std::vector<RowChange> take_rows(std::size_t most);
   Result<void> load(std::size_t table, const Row& row);
   Revision history_wanted() const;
@@ -52,7 +54,8 @@ class Machine::Impl : public Tables {
   Meta meta() const;
   Result<void> check_meta();
   std::vector<RowChange> take_migrated_rows();
-  std::vector<RowChange> frozen_meta_;
+  std::vector<RowChange> frozen_rows_;                    // take_rows() returns these first
+  std::optional<std::vector<RowChange>> unwritten_rows_;  // from put_back() until freeze()
   Meta loaded_meta_;
 };
 

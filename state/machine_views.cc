@@ -1,3 +1,5 @@
+#include <utility>
+
 #include "state/machine_impl.h"
 
 namespace holdfast::state {
@@ -53,7 +55,8 @@ bool Machine::migrate_values(std::size_t bytes) {
 bool Machine::is_walking_config() const {
   return impl_->config.stale_rows().walking() || impl_->bytes_to_migrate > 0;
 }
-Index Machine::freeze() { return impl_->freeze(); }
+Index Machine::freeze(Revision first_read) { return impl_->freeze(first_read); }
+void Machine::put_back(std::vector<RowChange> rows) { impl_->put_back(std::move(rows)); }
 std::vector<RowChange> Machine::take_rows(std::size_t most) { return impl_->take_rows(most); }
 std::vector<HistoryPack> Machine::take_history(std::size_t most_packs) {
   return impl_->history.take(most_packs);

@@ -67,6 +67,8 @@ class SpaceWatch {
   /// What can be written before space becomes low, as of the last look(). It does not touch the file system,
   /// which may hang. Thread: any.
   std::uint64_t room() const noexcept;
+  /// Space was low, or nearly, at the last look(). Thread: any.
+  bool is_short() const noexcept { return free_bytes_ < enough_bytes(); }
   /// A write of a checkpoint met one: space is low from the next look() on, until there was room for it.
   /// Nothing is given up.
   void report_full() { checkpoint_waits_.store(true, std::memory_order_relaxed); }

@@ -19,6 +19,15 @@ constexpr Duration kStalledAfter = std::chrono::seconds(2);
 // One checkpoint migrates this much, so that the migration of a large state never keeps a disk busy.
 constexpr std::size_t kMigratedBytes = 8 << 20;
 
+// A checkpoint of this window fits into the space that remains when a disk becomes low.
+constexpr std::uint64_t kMinDiskWindowBytes = 4 << 20;
+// Each row may change a page of its own, and the reserve must hold these pages.
+constexpr std::size_t kCleanupRows = 128;
+// A cleanup may take this much of the log's disk space for the rows of current keys.
+constexpr std::size_t kCleanupPutBytes = 256 << 10;
+// Beside the key and the value.
+constexpr std::size_t kStoredRowBytes = 64;
+
 // Of a database. A row that does not fit a quarter of one is given some to itself.
 constexpr std::size_t kPageBytes = 4096;
 
@@ -42,7 +51,9 @@ Checkpointer::Checkpointer(Options options, Loop& loop, CheckpointStore& store, 
       read_(std::move(read)),
       pace_(options.pace, loop.now()),
       checkpoint_index_(machine.applied()),
-      retention_(options.log, machine.applied()) {}
+      retention_(options.log, machine.applied()) {
+  measure_window();
+}
 
 void Checkpointer::applied(const raft::Entry& entry) {
   pace_.applied(entry.payload.size(), rows(), loop_.recent());
@@ -60,9 +71,43 @@ void Checkpointer::release_if_stuck() {
 }
 
 void Checkpointer::run_if_due() {
+  if (state_ == State::kSuspended) return;
+  measure_window();
+  drop_history();  // a pin may have ended
+  if (state_ == State::kCommitting && store_.is_stalled() &&
+      (!is_cleaning_ || resting_ || has_new_compaction()))
+    store_.withdraw(lifetime_.guard([this](std::vector<RowChange> rows) { withdrawn(std::move(rows)); }));
   if (state_ != State::kIdle) return;
   if (is_backlogged()) compact();
-  if (is_urgent() || pace_.begins(rows(), loop_.now())) begin();
+  if (is_space_low() && has_new_compaction()) start_cleanup({});
+  if (is_cleaning_ || is_urgent() || pace_.begins(rows(), loop_.now())) begin();
+}
+
+bool Checkpointer::holds_compacted_history() const {
+  return checkpoint_needs_ < std::min(first_read(), machine_.config_revision().next());
+}
+
+/// The window shrinks as the disk fills, so that the last accepted writes still fit into a checkpoint. Once
+/// space is low, a small window would only delay their rejection.
+void Checkpointer::measure_window() {
+  const std::uint64_t by_disk =
+      is_space_low() ? UINT64_MAX : std::max(store_.room_bytes() / 2, kMinDiskWindowBytes);
+  window_bytes_ = std::min<std::uint64_t>({options_.backlog_bytes / 2, kMaxWindowBytes, by_disk});
+}
+
+void Checkpointer::withdrawn(std::vector<RowChange> rows) {
+  state_ = State::kIdle;
+  std::ranges::move(std::exchange(writing_, {}), std::back_inserter(wanted_));
+  std::ranges::move(std::exchange(finishing_, {}), std::back_inserter(finished_));
+  start_cleanup(std::move(rows));
+  resting_ ? rest() : begin();
+}
+
+void Checkpointer::start_cleanup(std::vector<RowChange> unwritten) {
+  machine_.put_back(std::move(unwritten));
+  is_cleaning_ = true;
+  cleaned_below_ = first_read();
+  cleanup_put_bytes_ = 0;
 }
 
 Checkpointer::Backlog Checkpointer::backlog() const {
@@ -78,18 +123,28 @@ void Checkpointer::measure_backlog() {
   }
 }
 
-void Checkpointer::begin() {
+state::Machine::Walk Checkpointer::next_walk() const {
   using Walk = state::Machine::Walk;
+  if (store_.is_damaged()) return Walk::kAll;
+  if (!finished_.empty()) return Walk::kLast;
+  // History is removed only after its lagging rows are written, so they must be written while they fit.
+  const config::StaleRowTracker& stale = machine_.config().stale_rows();
+  if (stale.lag_bytes() + stale.lag() * kStoredRowBytes > store_.room_bytes() / 4 || is_cleaning_)
+    return Walk::kAll;
+  if (machine_.applied() == checkpoint_index_) return Walk::kAtRest;
+  return pace_.is_heavy() ? Walk::kUnderLoad : Walk::kAtIntervals;
+}
+
+void Checkpointer::begin() {
   begun_ = loop_.now();
   pace_.begun(begun_);
-  const bool rests = machine_.applied() == checkpoint_index_;
-  const Walk walk = store_.is_damaged()  ? Walk::kAll
-                    : !finished_.empty() ? Walk::kLast
-                    : rests              ? Walk::kAtRest
-                    : pace_.is_heavy()   ? Walk::kUnderLoad
-                                         : Walk::kAtIntervals;
-  const bool may_migrate = walk < Walk::kLast && driver_.own_disk_space() == raft::DiskSpace::kEnough;
-  const bool migrates = machine_.migrate_values(may_migrate ? kMigratedBytes : 0);
+  const bool frees_space = holds_compacted_history();
+  if (is_cleaning_ && frees_space) store_.set_priority(CheckpointStore::Priority::kHigh);
+  const bool rests = machine_.applied() == checkpoint_index_ && !is_cleaning_ && !frees_space;
+  const state::Machine::Walk walk = next_walk();
+  const bool may_migrate = walk < state::Machine::Walk::kLast && !is_space_low();
+  const bool migrates = machine_.migrate_values(
+      may_migrate ? std::min<std::uint64_t>(kMigratedBytes, store_.room_bytes() / 4) : 0);
   if (machine_.walk_config(walk) || migrates) {
     state_ = State::kWalking;
     walked_ = walked_bytes_ = 0;
@@ -105,19 +160,24 @@ void Checkpointer::begin() {
 }
 
 void Checkpointer::walk_slice() {
-  std::vector<RowChange> rows =
-      machine_.take_config_rows(std::min(kRowsPerSlice, options_.config_rows - walked_));
+  const std::size_t most = is_cleaning_ ? std::min(kCleanupRows, options_.config_rows) : options_.config_rows;
+  std::vector<RowChange> rows = machine_.take_config_rows(std::min(kRowsPerSlice, most - walked_));
   walked_ += rows.size();
-  for (const RowChange& row : rows) walked_bytes_ += stored_bytes(row);
+  for (const RowChange& row : rows) {
+    walked_bytes_ += stored_bytes(row);
+    if (is_cleaning_ && !row.removed) cleanup_put_bytes_ += kStoredRowBytes + stored_bytes(row);
+  }
+  if (is_cleaning_ && cleanup_put_bytes_ > kCleanupPutBytes)
+    store_.set_priority(CheckpointStore::Priority::kLow);
   if (!rows.empty()) store_.write(std::move(rows), {});
-  const bool has_enough = walked_ >= options_.config_rows || walked_bytes_ >= options_.config_bytes;
+  const bool has_enough = walked_ >= most || walked_bytes_ >= options_.config_bytes;
   if (!machine_.is_walking_config() || has_enough) return wait_for_log();
   loop_.post(lifetime_.guard([this] { walk_slice(); }));
 }
 
 void Checkpointer::wait_for_log() {
   state_ = State::kWaitingForLog;
-  frozen_index_ = machine_.freeze();
+  frozen_index_ = machine_.freeze(first_read());
   pace_.frozen();
   retention_.frozen();
   writing_ = std::exchange(wanted_, {});
@@ -137,9 +197,11 @@ void Checkpointer::take_slice() {
   std::vector<RowChange> rows = machine_.take_rows(kRowsPerSlice);
   std::vector<HistoryPack> history;
   for (state::HistoryPack& pack : machine_.take_history(kPacksPerSlice)) {
-    history.push_back({pack.first, pack.last,
-                       [changes = std::move(pack.changes)] { return state::encode_history(changes); },
-                       std::move(pack.values), std::move(pack.replaced)});
+    auto encode = [changes = std::move(pack.changes), ends = std::move(pack.range_ends)] {
+      return state::encode_history(changes, ends);
+    };
+    history.push_back(
+        {pack.first, pack.last, std::move(encode), std::move(pack.values), std::move(pack.replaced)});
   }
   if (!rows.empty() || !history.empty()) {
     store_.write(std::move(rows), std::move(history));
@@ -159,7 +221,9 @@ void Checkpointer::checkpoint_durable() {
   state_ = State::kIdle;
   logging_.write(LogLevel::kDebug, "image_written", {{"index", checkpoint_index_}});
   compact();
-  drop_history();
+  adopt_history();
+  is_cleaning_ =
+      is_cleaning_ && (machine_.is_walking_config() || (is_space_low() && holds_compacted_history()));
   if (store_.is_damaged() && machine_.is_walking_config()) {
     // A backup cannot rely on the history to complete the rows.
     for (auto& waiting : std::exchange(writing_, {})) wanted_.push_back(std::move(waiting));
@@ -187,9 +251,14 @@ void Checkpointer::trim_history() {
   if (machine_.trim_history()) loop_.post(lifetime_.guard([this] { trim_history(); }));
 }
 
-/// What no checkpoint needs that a start could find: the newest one is durable.
+/// Requires: the machine's newest checkpoint is durable.
+void Checkpointer::adopt_history() {
+  checkpoint_needs_ = machine_.history_needed();
+  drop_history();
+}
+
 void Checkpointer::drop_history() {
-  const Revision needed = std::min(machine_.history_needed(), read_());
+  const Revision needed = std::min(checkpoint_needs_, read_());
   if (needed <= history_needed_) return;
   history_needed_ = needed;
   store_.drop_history(needed);
@@ -206,9 +275,14 @@ void Checkpointer::compact() {
   described_.erase(described_.begin(),
                    described_.lower_bound(std::min(served.value_or(checkpoint_index_), checkpoint_index_)));
 
-  const Index through = std::max({compacted_, retention_.through(driver_.held_by_all(), std::nullopt),
-                                  driver_.compaction_point(options_.backlog_bytes / 4, checkpoint_index_)});
-  Index kept_from = retention_.through(driver_.held_by_all(), served);
+  // The newest entries can fill much of a small disk, so a cleanup keeps only those that a member needs.
+  const Index unneeded =
+      is_cleaning_ ? std::min({checkpoint_index_, driver_.held_by_all(), served.value_or(checkpoint_index_)})
+                   : Index();
+  const Index through =
+      std::max({compacted_, unneeded, retention_.through(driver_.held_by_all(), std::nullopt),
+                driver_.compaction_point(options_.backlog_bytes / 4, checkpoint_index_)});
+  Index kept_from = std::max(unneeded, retention_.through(driver_.held_by_all(), served));
   if (kept_from >= through) kept_from = Index(UINT64_MAX);
   if (std::exchange(kept_from_, kept_from) != kept_from) driver_.keep_on_disk(kept_from);
   if (std::exchange(compacted_, through) != through) driver_.compact(through);
@@ -222,7 +296,7 @@ std::optional<raft::Snapshot> Checkpointer::snapshot_at(Index index) const {
 
 WritePace Checkpointer::write_pace() const {
   const Duration elapsed = state_ == State::kIdle ? Duration(0) : loop_.recent() - begun_;
-  return node::write_pace(unsaved_bytes(), window_bytes(), std::max(last_duration_, elapsed));
+  return node::write_pace(unsaved_bytes(), window_bytes_, std::max(last_duration_, elapsed));
 }
 
 void Checkpointer::write(Callback<void()> durable) {
@@ -267,7 +341,8 @@ void Checkpointer::replaced() {
   pace_.begun(loop_.now());
   // The store has heard nothing of this one's history.
   history_needed_ = Revision(1);
-  drop_history();
+  is_cleaning_ = false;
+  adopt_history();
 }
 
 /// Of the tables that grow large, and whose rows do not lag.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -28,6 +29,11 @@
 ///
 /// A checkpoint never stands above what is durable in the own log: a crash would leave state without its log.
 /// Its index is fixed before it waits for that, so a slow disk does not delay the entries that follow.
+///
+/// A checkpoint that does not fit on the disk would block the compaction that frees the space. It is
+/// withdrawn, and a *cleanup* follows: a checkpoint without lagging rows and without compacted history, and
+/// then the lagging rows in small checkpoints, deletions first. Ref:
+/// docs/internals/formats/log.md#a-full-disk
 ///
 /// While another member's checkpoint is being installed it rests: suspend() until resume() or replaced().
 namespace holdfast::node {
@@ -61,8 +67,8 @@ class Checkpointer {
   void applied(const raft::Entry& entry);
   void log_durable() { go_on(); }
   /// Once, before all else.
-  void start() { drop_history(); }
-  /// Begins a checkpoint if one is due.
+  void start() { adopt_history(); }
+  /// Begins a checkpoint if one is due, and removes the history that is not needed.
   void run_if_due();
   /// Begins one as soon as it can, if there is anything new; `durable` runs once all that is applied by now
   /// is in a durable one.
@@ -101,14 +107,23 @@ class Checkpointer {
   enum class State { kIdle, kWalking, kWaitingForLog, kTaking, kCommitting, kSuspended };
   bool is_backlogged() const { return backlogged_since_ != kNever; }
   bool is_urgent() const {
-    return !wanted_.empty() || ((is_backlogged() || unsaved_bytes() > window_bytes() / 2) &&
+    return !wanted_.empty() || ((is_backlogged() || unsaved_bytes() > window_bytes_ / 2) &&
                                 machine_.applied() > checkpoint_index_);
   }
   std::size_t unsaved_bytes() const {
     return retention_.unsaved_bytes() + machine_.history().unsaved_bytes();
   }
-  /// The limit to which write_pace() keeps unsaved_bytes().
-  std::size_t window_bytes() const { return std::min(options_.backlog_bytes / 2, kMaxWindowBytes); }
+  /// No read needs the changes below this revision.
+  Revision first_read() const { return std::min(machine_.first_watchable(), read_()); }
+  /// More checkpoints would let history go.
+  bool holds_compacted_history() const;
+  bool has_new_compaction() const { return first_read() > cleaned_below_ && holds_compacted_history(); }
+  bool is_space_low() const { return driver_.own_disk_space() != raft::DiskSpace::kEnough; }
+  void measure_window();
+  void withdrawn(std::vector<RowChange> rows);
+  void start_cleanup(std::vector<RowChange> unwritten);
+  state::Machine::Walk next_walk() const;
+  void adopt_history();
   void measure_backlog();
   void begin();
   void walk_slice();
@@ -148,6 +163,11 @@ class Checkpointer {
   std::map<Index, raft::Snapshot> described_;  // the newest checkpoint, and those that a follower may need
   Instant begun_;
   Duration last_duration_{0};
+  std::size_t window_bytes_ = 0;  // the limit to which write_pace() keeps unsaved_bytes()
+  bool is_cleaning_ = false;
+  Revision cleaned_below_;                   // first_read() at the start of the last cleanup
+  std::size_t cleanup_put_bytes_ = 0;        // of the rows that it has added or changed
+  Revision checkpoint_needs_{1};             // the newest durable checkpoint needs the history from here on
   Revision history_needed_{1};               // as the store knows
   Callback<void()> resting_;                 // told instead of the next checkpoint's beginning
   std::vector<Callback<void()>> wanted_;     // wait for the next checkpoint

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <utility>
@@ -76,6 +77,23 @@ class CheckpointStore {
   /// No checkpoint that a start could find needs history below `first` any more: it may go, at leisure. What
   /// is below the row that holds `first` is not read again.
   virtual void drop_history(Revision first) = 0;
+
+  /// What can be written before disk space is low, and the size of the checkpoint. Both may be a second old.
+  virtual std::uint64_t room_bytes() const { return UINT64_MAX; }
+  virtual std::uint64_t size_bytes() const { return 0; }
+  /// The claim of a checkpoint to the disk space that is kept for the log.
+  enum class Priority {
+    kLow,     ///< none
+    kNormal,  ///< only if the checkpoint is small
+    kHigh,    ///< the checkpoint frees space, so it may also use the reserve
+  };
+  /// Applies until the next commit is durable or withdrawn.
+  virtual void set_priority(Priority /*priority*/) {}
+  /// A checkpoint does not fit on the disk. The store keeps retrying it.
+  virtual bool is_stalled() const { return false; }
+  /// If the last commit is still stalled, drops its slices and passes their rows to `withdrawn`, on the loop.
+  /// Either `withdrawn` or the commit's `durable` runs, never both.
+  virtual void withdraw(Callback<void(std::vector<RowChange>)> /*withdrawn*/) {}
 
   /// Whether part of the stored checkpoint is known to be unreadable.
   virtual bool is_damaged() const { return false; }

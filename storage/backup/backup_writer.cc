@@ -20,6 +20,7 @@ namespace {
 constexpr std::size_t kBatchBytes = 1 << 20;
 constexpr std::size_t kChangesBytes = 32 << 20;
 constexpr std::size_t kCellBytes = sizeof(Cell);
+constexpr std::size_t kRemovedRowsPerBatch = 1024;
 
 /// A checkpoint that no data directory owns: it becomes part of the one that opens it.
 constexpr const char* kNobody = "";
@@ -45,7 +46,8 @@ class Target {
   }
   Result<void> add(std::vector<RowChange> rows) {
     for (RowChange& row : rows) {
-      if (auto added = add(std::move(row)); !added) return added;
+      const bool is_range = row.removed && row.cells.size() > options_.tables[row.table].key_columns;
+      if (auto added = is_range ? remove_range(row) : add(std::move(row)); !added) return added;
     }
     return {};
   }
@@ -60,6 +62,19 @@ class Target {
   void finish() { checkpoint_.checkpoint_wal(WalCheckpoint::kTruncate); }
 
  private:
+  Result<void> remove_range(const RowChange& range) {
+    for (;;) {
+      checkpoint_.write(std::exchange(batch_, {}), {});
+      std::vector<Row> rows =
+          checkpoint_.read_range(range.table, {range.cells[0]}, {range.cells[1]}, kRemovedRowsPerBatch);
+      if (rows.empty()) return {};
+      for (Row& row : rows) {
+        bytes_ += bytes_of(row);
+        if (auto added = add(RowChange{range.table, true, {std::move(row[0])}}); !added) return added;
+      }
+    }
+  }
+
   const BackupOptions& options_;
   CheckpointDatabase checkpoint_;
   std::vector<RowChange> batch_;

@@ -194,6 +194,11 @@ void CheckpointDatabase::require_room_for_wal_pages() {
     throw DiskFull("checkpointing \"" + path() + "\"");
 }
 
+std::uint64_t CheckpointDatabase::growth_bytes() {
+  const std::uint64_t bytes = std::stoull(connection_->query("PRAGMA page_count")) * kPageBytes;
+  return bytes - std::min(bytes, file_size());
+}
+
 void CheckpointDatabase::begin_if_needed() {
   if (transaction_) return;
   require_room_for_wal_pages();

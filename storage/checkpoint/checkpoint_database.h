@@ -78,6 +78,10 @@ class CheckpointDatabase {
   Result<void> load_history(Revision from,
                             const std::function<Result<void>(const node::HistoryRow& row)>& take);
 
+  /// As CheckpointTable::read_range(), including the changes of the open transaction.
+  std::vector<Row> read_range(std::size_t table, const Row& begin, const Row& end, std::size_t most) {
+    return tables_[table]->read_range(begin, end, most);
+  }
   /// Errors: kCorrupt.
   Result<Blob> read_value(ValueId id);
   /// Checks every large value against its checksum, until `may_continue` returns false. Throws: as verify().
@@ -160,6 +164,9 @@ class CheckpointDatabase {
   /// the pages in the write-ahead log, checkpoint_wal() and the first write of a checkpoint throw DiskFull
   /// without writing anything.
   void check_free_space_with(std::function<bool(std::uint64_t)> has_free) { has_free_ = std::move(has_free); }
+
+  /// What the database file must grow by to hold the write-ahead log and the open transaction.
+  std::uint64_t growth_bytes();
 
   /// The database file, as Connection has it.
   std::uint64_t file_size() { return connection_->file_size(); }

@@ -1,7 +1,9 @@
 #include "storage/checkpoint/checkpoint_store.h"
 
 #include <algorithm>
+#include <climits>
 #include <filesystem>
+#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -9,6 +11,9 @@
 
 namespace holdfast::storage {
 namespace {
+
+// The write-ahead log grows by up to this much between two calls of may_grow_wal().
+constexpr std::uint64_t kWalStepBytes = 640 << 10;
 
 std::string directory_of(const Location& location) {
   return std::filesystem::path(location.path).parent_path().string();
@@ -50,10 +55,24 @@ Files& SqliteCheckpointStore::files() {
 
 void SqliteCheckpointStore::leave_room_for_log() {
   if (options_.space == nullptr) return;
-  on_.checkpoint->ask_before_growing(
-      [this] { return makes_room_ || options_.space->has_room_for_checkpoints(); });
+  on_.checkpoint->ask_before_growing([this] { return may_grow_wal(); });
   on_.checkpoint->check_free_space_with(
       [this](std::uint64_t bytes) { return options_.space->has_free(bytes); });
+}
+
+bool SqliteCheckpointStore::may_grow_wal() const {
+  if (makes_room_) return true;
+  return options_.space->has_free(growth_bytes_ + kWalStepBytes) &&
+         (priority_ == Priority::kHigh || options_.space->has_room_for_checkpoints());
+}
+
+/// A commit that fits only into the write-ahead log would block all later ones, even those that free space.
+void SqliteCheckpointStore::require_room_to_commit() {
+  growth_bytes_ = options_.space != nullptr ? on_.checkpoint->growth_bytes() : 0;
+  if (growth_bytes_ == 0) return;
+  if (!options_.space->has_free(growth_bytes_ + std::min(growth_bytes_, kWalStepBytes)) ||
+      (priority_ == Priority::kLow && !options_.space->has_room_for_checkpoints()))
+    throw DiskFull("writing \"" + on_.checkpoint->path() + "\"");
 }
 
 Result<CheckpointState> SqliteCheckpointStore::load(
@@ -111,6 +130,29 @@ void SqliteCheckpointStore::drop_history(Revision first) {
   if (!*replacing_) worker_.add(HistoryRemoval{first});
 }
 
+std::uint64_t SqliteCheckpointStore::room_bytes() const {
+  return options_.space != nullptr ? options_.space->room() : UINT64_MAX;
+}
+
+void SqliteCheckpointStore::set_priority(Priority priority) {
+  run([this, priority](CheckpointFiles&) { priority_ = priority; });
+}
+
+void SqliteCheckpointStore::withdraw(Callback<void(std::vector<RowChange>)> withdrawn) {
+  run([this, withdrawn = std::move(withdrawn)](CheckpointFiles&) mutable {
+    if (!is_stalled_) return;
+    roll_back();
+    forget_attempts();
+    std::vector<RowChange> rows;
+    for (auto& step : std::exchange(steps_, {})) {
+      if (auto* const write = std::get_if<CheckpointWrite>(&step))
+        std::ranges::move(write->rows, std::back_inserter(rows));
+    }
+    options_.post(
+        [rows = std::move(rows), withdrawn = std::move(withdrawn)]() mutable { withdrawn(std::move(rows)); });
+  });
+}
+
 void SqliteCheckpointStore::pin(SnapshotCopies::Pinned pinned) {
   auto answer = [post = options_.post, pinned = std::move(pinned)](Result<SnapshotCopies::Pin> pin) mutable {
     post([pinned = std::move(pinned), pin = std::move(pin)]() mutable { pinned(std::move(pin)); });
@@ -156,12 +198,12 @@ void SqliteCheckpointStore::work(std::deque<CheckpointJob>& jobs) {
 
 void SqliteCheckpointStore::accept(CheckpointWrite& write) {
   steps_.emplace_back(std::move(write));
-  if (!stalled_) advance();
+  if (!awaits_retry_) advance();
 }
 
 void SqliteCheckpointStore::accept(CheckpointCommit& commit) {
   steps_.emplace_back(std::move(commit));
-  if (!stalled_) advance();
+  if (!awaits_retry_) advance();
 }
 
 void SqliteCheckpointStore::accept(HistoryRead& read) {
@@ -214,6 +256,14 @@ void SqliteCheckpointStore::roll_back() {
   on_.checkpoint->abandon();
   maintenance_.checkpoint_ended(false);
   steps_done_ = 0;
+  growth_bytes_ = 0;
+}
+
+/// The checkpoint is durable, or will not be written.
+void SqliteCheckpointStore::forget_attempts() {
+  is_stalled_ = false;
+  priority_ = Priority::kNormal;
+  growth_bytes_ = 0;
 }
 
 /// To read, SQLite may have to write: pages of the open transaction, to make room in memory or because they
@@ -236,7 +286,8 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
   on_.copies.abandon();
   steps_.clear();
   steps_done_ = 0;
-  stalled_ = false;
+  awaits_retry_ = false;
+  forget_attempts();
   on_.checkpoint->abandon();
   const std::string before = name_of(*on_.checkpoint);
   on_.checkpoint = std::move(on_.next);
@@ -272,6 +323,7 @@ void SqliteCheckpointStore::advance() {
     if (!failure.is_damage() || !options_.awaits_repair) throw;
     met_damage(failure.to_error());
     steps_.clear();
+    forget_attempts();
     write_error_ = failure.what();
     is_unwritable_ = true;
   }
@@ -298,7 +350,9 @@ void SqliteCheckpointStore::convert_if_due() {
 void SqliteCheckpointStore::carry_out(CheckpointCommit& commit) {
   const int before = on_.checkpoint->wal_frames();
   const Instant begun = options_.clock ? options_.clock() : Instant();
+  require_room_to_commit();
   on_.checkpoint->commit(commit.applied);
+  forget_attempts();
   maintenance_.checkpoint_ended(true);
   if (options_.clock) counters_.commits.add(options_.clock() - begun);
   if (options_.space != nullptr) options_.space->report_room();
@@ -313,11 +367,15 @@ void SqliteCheckpointStore::carry_out(CheckpointCommit& commit) {
 bool SqliteCheckpointStore::met_full_disk() {
   roll_back();
   on_.checkpoint->spare_space();
-  stalled_ = true;
+  awaits_retry_ = true;
   if (options_.space == nullptr) return false;
   options_.space->report_full();
   on_.copies.give_way();
-  checkpoint_wal(WalCheckpoint::kTruncate);
+  const bool is_emptied = checkpoint_wal(WalCheckpoint::kTruncate);
+  if (priority_ == Priority::kHigh && (!is_emptied || !options_.space->has_free(3 * kWalStepBytes)))
+    options_.space->want_reserve();
+  is_stalled_ = !steps_.empty();
+  if (is_stalled_ && on_.stalled) std::exchange(on_.stalled, {})();
   return true;
 }
 
@@ -325,8 +383,8 @@ Maintenance SqliteCheckpointStore::tidy() {
   if (!has_more_) ++looks_since_work_;
   const Maintenance maintained = maintain();
   // What waits for space waits for what makes some.
-  if (stalled_ && maintained != Maintenance::kMoreNow && on_.verifying.empty()) {
-    stalled_ = false;
+  if (awaits_retry_ && maintained != Maintenance::kMoreNow && on_.verifying.empty()) {
+    awaits_retry_ = false;
     advance();
   }
   checkpoint_wal_if_due(maintained);
@@ -335,7 +393,7 @@ Maintenance SqliteCheckpointStore::tidy() {
       on_.copies.advance(*on_.checkpoint) || maintained == Maintenance::kMoreNow || !on_.verifying.empty();
   count_use();
   if (has_more_) return Maintenance::kMoreNow;
-  const bool polls = options_.clock || stalled_ || on_.checkpoint->wal_file_frames() > 0;
+  const bool polls = options_.clock || awaits_retry_ || on_.checkpoint->wal_file_frames() > 0;
   return polls ? Maintenance::kPollLater : maintained;
 }
 
@@ -367,7 +425,9 @@ Maintenance SqliteCheckpointStore::maintain() {
   makes_room_ = true;
   Maintenance left = Maintenance::kPollLater;
   try {
-    left = maintenance_.advance(*on_.checkpoint, looks_since_work_);
+    // Unused pages do not wait for an idle time while they are the cause of a shortage.
+    const bool is_urgent = is_short_of_space() && options_.space->needs(on_.checkpoint->space().unused_bytes);
+    left = maintenance_.advance(*on_.checkpoint, is_urgent ? INT_MAX : looks_since_work_);
   } catch (const DiskFull&) {
     if (options_.space == nullptr) throw;
     on_.checkpoint->spare_space();
@@ -386,7 +446,8 @@ Maintenance SqliteCheckpointStore::maintain() {
 }
 
 bool SqliteCheckpointStore::is_large(int wal_frames) const {
-  return wal_bytes(wal_frames) >= options_.wal_checkpoint_bytes;
+  const std::uint64_t bytes = wal_bytes(wal_frames);
+  return bytes >= options_.wal_checkpoint_bytes || (is_short_of_space() && bytes >= kWalStepBytes / 2);
 }
 
 /// One checkpoint after the other writes over the same write-ahead log. At rest its file is emptied: it may
@@ -411,7 +472,7 @@ void SqliteCheckpointStore::checkpoint_wal_if_due(Maintenance maintained) {
 bool SqliteCheckpointStore::checkpoint_wal(WalCheckpoint mode) {
   try {
     on_.checkpoint->checkpoint_wal(mode);
-    if (options_.space != nullptr && !stalled_) options_.space->report_room();
+    if (options_.space != nullptr && !awaits_retry_) options_.space->report_room();
     return true;
   } catch (const DiskFull&) {
     // Every frame is still in the write-ahead log; it is tried again while the file is large.

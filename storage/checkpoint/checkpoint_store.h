@@ -44,6 +44,7 @@ struct CheckpointFiles {
   std::unique_ptr<CheckpointDatabase> next;  ///< received and ready; takes the place of `checkpoint`
   /// These wait for a complete verification, which then runs without pauses.
   std::vector<Callback<void(Result<void>)>> verifying = {};
+  Callback<void()> stalled = {};  ///< runs once, at the next attempt to write a checkpoint that does not fit
 };
 
 /// One of these, in the order in which they were asked for.
@@ -88,7 +89,7 @@ using CheckpointJob = std::variant<CheckpointWrite, CheckpointCommit, HistoryRea
 /// all have higher revisions than the committed ones, so that a bound on the revision hides them.
 ///
 /// On a full disk the open transaction is rolled back and its slices, which are kept until the commit, are
-/// written again when there is space; history is read meanwhile.
+/// written again when there is space, unless they are withdrawn; history is read meanwhile.
 ///
 /// After a statement has met a malformed page, SQLite fails every write of the open transaction. That
 /// transaction is therefore rolled back too. While the file is damaged, the slices wait for their commit and
@@ -125,6 +126,11 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
                     Callback<void(std::vector<node::HistoryRow>)> result) override;
   void visit_history(Revision from, Visit visit, Callback<void()> done) override;
   void drop_history(Revision first) override;
+  std::uint64_t room_bytes() const override;
+  std::uint64_t size_bytes() const override { return history_bytes_ + state_bytes_; }
+  void set_priority(Priority priority) override;
+  bool is_stalled() const override { return is_stalled_; }
+  void withdraw(Callback<void(std::vector<RowChange>)> withdrawn) override;
   bool is_damaged() const override { return counters_.is_damaged || is_unwritable_; }
   bool is_unwritable() const override { return is_unwritable_; }
   /// Requires: is_unwritable().
@@ -168,6 +174,10 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   void accept(CheckpointTask& task);
   void accept(CheckpointReplacement& replacement);
   void leave_room_for_log();
+  bool may_grow_wal() const;
+  void require_room_to_commit();
+  void forget_attempts();
+  bool is_short_of_space() const { return options_.space != nullptr && options_.space->is_short(); }
   void advance();
   void convert_if_due();
   void carry_out(CheckpointCommit& commit);
@@ -192,7 +202,9 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   // Slices and commits that are not durable yet, in order, and how many of the first are in the transaction.
   std::deque<std::variant<CheckpointWrite, CheckpointCommit>> steps_;
   std::size_t steps_done_ = 0;
-  bool stalled_ = false;  // by a full disk
+  bool awaits_retry_ = false;  // after a full disk
+  Priority priority_ = Priority::kNormal;
+  std::uint64_t growth_bytes_ = 0;  // of the database file, by the transaction that is being committed
   int looks_since_work_ = 0;
   bool has_more_ = false;     // the last look was followed by another one at once
   bool was_awaited_ = false;  // the last complete verification was
@@ -205,6 +217,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   bool stopped_ = false;     // the owner's
   std::string write_error_;  // set before is_unwritable_
   std::atomic<bool> is_unwritable_ = false;
+  std::atomic<bool> is_stalled_ = false;
   std::atomic<std::uint64_t> frames_written_ = 0;
   node::WriteCounters counters_;
   Verification verification_{options_.clock, options_.logging, counters_};  // the store's thread uses it

@@ -147,6 +147,16 @@ Result<void> CheckpointTable::load(const std::function<Result<void>(const Row& r
   return {};
 }
 
+std::vector<Row> CheckpointTable::read_range(const Row& begin, const Row& end, std::size_t most) {
+  std::vector<Row> rows;
+  if (!exists()) return rows;
+  Statement select(connection_, select_from_sql(stored_));
+  bind_cells(select, begin, stored_.key_columns);
+  while (rows.size() < most && select.step() && compare_keys(select, end, stored_.key_columns) < 0)
+    read_row(select, stored_.columns, rows.emplace_back());
+  return rows;
+}
+
 /// The rows as they were are read first: their pages must be fetched to change them in any case.
 void CheckpointTable::write(std::span<const RowChange> changes, TableDigest& digest, Erasure& erasure) {
   make_room_for(changes);

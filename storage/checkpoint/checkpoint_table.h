@@ -60,6 +60,9 @@ class CheckpointTable {
   /// Gives every row, whole, in the order of the key, until `take` fails. Puts what it has read into `found`.
   Result<void> load(const std::function<Result<void>(const Row& row)>& take, TableDigest& found);
 
+  /// The first `most` rows with keys in [begin, end).
+  std::vector<Row> read_range(const Row& begin, const Row& end, std::size_t most);
+
   /// Requires: changes of this table in the order of their keys; a transaction, which `erasure` is told of.
   void write(std::span<const RowChange> changes, TableDigest& digest, Erasure& erasure);
   /// What was added in the transaction is gone.
