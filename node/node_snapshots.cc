@@ -62,8 +62,7 @@ void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
 
 void Node::Impl::piece_received(MemberId from, raft::InstallSnapshot piece) {
   if (shutdown_.has_begun() || halted_ || disk_.space().left != raft::DiskSpace::kEnough) return;
-  repair_.piece_received(now());
-  receiver_.receive(from, std::move(piece));
+  if (repair_.admit_piece(now(), piece.size)) receiver_.receive(from, std::move(piece));
 }
 
 /// During the installation the member still responds to heartbeats, and the old machine can still be read.

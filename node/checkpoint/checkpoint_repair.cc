@@ -1,6 +1,7 @@
 #include "node/checkpoint/checkpoint_repair.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/seeded_bug.h"
 
@@ -21,11 +22,14 @@ bool CheckpointRepair::is_allowed() const {
          (options_.lacks_state || machine_.feature_level() >= state::level::kRepair);
 }
 
+bool CheckpointRepair::has_source() const {
+  return std::ranges::any_of(driver_.membership().voters,
+                             [this](const raft::Member& voter) { return voter.id != options_.self; });
+}
+
 bool CheckpointRepair::is_hopeless(Instant now) const {
   if (waiting_since_ == kNever || is_running()) return false;
-  const bool has_source = std::ranges::any_of(
-      driver_.membership().voters, [this](const raft::Member& voter) { return voter.id != options_.self; });
-  return !has_source || !is_allowed() || not_before_ > now + options_.patience ||
+  return !has_source() || !is_allowed() || not_before_ > now + options_.patience ||
          now >= std::max(waiting_since_, not_before_) + options_.patience;
 }
 
@@ -36,30 +40,56 @@ void CheckpointRepair::member_connected(MemberId member, std::uint16_t feature_l
 
 /// The store reports its new checkpoint as intact before the node learns of the installation.
 bool CheckpointRepair::is_wanted(Instant now) const {
-  return (is_running() || options_.lacks_state || store_.is_damaged()) && is_allowed() &&
-         now >= not_before_ && driver_.own_disk_space() == raft::DiskSpace::kEnough;
+  const bool can_start = (options_.lacks_state || store_.is_damaged()) && has_room_for(store_.size_bytes());
+  return (is_running() || can_start) && is_allowed() && now >= not_before_ &&
+         driver_.own_disk_space() == raft::DiskSpace::kEnough;
 }
 
 void CheckpointRepair::run(Instant now) {
-  if (!options_.lacks_state && !store_.is_unwritable()) {
+  if (!is_essential()) {
     waiting_since_ = kNever;
   } else if (is_running() || waiting_since_ == kNever) {
     waiting_since_ = now;
   }
-  if (is_running()) {
-    if (term_ != driver_.term() || now > granted_at_ + kSilenceOfLeader * options_.ask_again ||
-        !is_wanted(now)) {
-      logging_.write(LogLevel::kInfo, "repair_interrupted", {});
-      end();
-    } else if (now > deadline_) {
-      fail(now, "the leader sent no snapshot");
-    }
-  }
+  // The file may be the cause of the shortage.
+  if (driver_.own_disk_space() != raft::DiskSpace::kEnough) receiver_.cancel("disk space is low");
+  is_running() ? supervise(now) : report_room();
   if (!is_wanted(now) || driver_.role() == raft::Role::kLeader || refused_in_ == driver_.term()) {
     next_run_ = kNever;
   } else if (next_run_ == kNever || now >= next_run_) {
     ask(now);
   }
+}
+
+void CheckpointRepair::supervise(Instant now) {
+  const bool is_interrupted =
+      term_ != driver_.term() || now > granted_at_ + kSilenceOfLeader * options_.ask_again || !is_wanted(now);
+  if (transfers() > 0 && !receiver_.is_installing() &&
+      (is_interrupted || receiver_.is_idle() || transfers() > 1)) {
+    fail(now, "the transfer of the snapshot failed");
+  } else if (is_interrupted) {
+    logging_.write(LogLevel::kInfo, "repair_interrupted", {});
+    end();
+  } else if (now > deadline_) {
+    fail(now, "the leader sent no snapshot");
+  }
+}
+
+void CheckpointRepair::report_room() {
+  const bool lacks_room =
+      store_.is_damaged() && is_allowed() && has_source() && !has_room_for(store_.size_bytes());
+  if (std::exchange(lacks_room_, lacks_room) || !lacks_room) return;
+  logging_.write(LogLevel::kWarn, "repair_postponed",
+                 {{"reason", "a second checkpoint does not fit on the disk; free some space"},
+                  {"needed_bytes", store_.size_bytes()},
+                  {"available_bytes", store_.room_bytes()}});
+}
+
+bool CheckpointRepair::admit_piece(Instant now, std::uint64_t snapshot_bytes) {
+  extend_deadline(now);
+  if (!is_running() || !receiver_.is_idle() || has_room_for(snapshot_bytes)) return true;
+  fail(now, "the leader's snapshot does not fit on the disk; free some space");
+  return false;
 }
 
 void CheckpointRepair::ask(Instant now) {
@@ -80,7 +110,8 @@ void CheckpointRepair::receive(Instant now, Step step) {
   if (is_running()) return;
   term_ = driver_.term();
   committed_at_grant_ = driver_.status().commit;
-  piece_received(now);
+  transfers_at_grant_ = receiver_.transfers();
+  extend_deadline(now);
   driver_.hold_for_repair(!HOLDFAST_SEEDED_BUG(repair_keeps_applying));
   logging_.write(LogLevel::kWarn, "repair_begun", {{"index", applied()}});
   ask(now);
@@ -106,6 +137,7 @@ void CheckpointRepair::fail(Instant now, const char* reason) {
 
 void CheckpointRepair::end() {
   if (!is_running()) return;
+  if (transfers() > 0) receiver_.cancel("the repair has ended");
   const MemberId leader = driver_.status().leader;
   if (leader && term_ == driver_.term()) driver_.send(leader, raft::Repair{Step::kEnded, {}});
   term_.reset();

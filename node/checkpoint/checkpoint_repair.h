@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/logging.h"
 #include "base/time.h"
+#include "node/checkpoint/snapshot_receiver.h"
 #include "node/driver.h"
 #include "node/ports/checkpoint_store.h"
 #include "raft/messages.h"
@@ -23,7 +24,8 @@
 ///     kEnded ----------------------------->
 ///
 /// The member keeps its log, term and vote, and continues to store entries. Both sides repeat their messages,
-/// and give up when the other side is silent.
+/// and give up when the other side is silent. A member that still works asks only if a second
+/// checkpoint fits on its disk. An attempt consists of one transfer.
 /// Ref: docs/internals/design.md#repair
 namespace holdfast::node {
 
@@ -43,11 +45,12 @@ class CheckpointRepair {
   static constexpr Duration kRepairInterval = std::chrono::hours(24);
 
   CheckpointRepair(Options options, const state::Machine& machine, Driver& driver,
-                   const CheckpointStore& store, LogSink& logging)
+                   const CheckpointStore& store, SnapshotReceiver& receiver, LogSink& logging)
       : options_(options),
         machine_(machine),
         driver_(driver),
         store_(store),
+        receiver_(receiver),
         logging_(logging),
         not_before_(options.not_before) {}
 
@@ -76,7 +79,9 @@ class CheckpointRepair {
   bool takes(const raft::Snapshot& snapshot) const {
     return is_running() && snapshot.index > applied() && driver_.has_committed(snapshot);
   }
-  void piece_received(Instant now) { deadline_ = now + kPatienceFactor * options_.patience; }
+  /// A piece of any snapshot has arrived. Returns: false if the repair has failed, because the snapshot does
+  /// not fit on the disk.
+  bool admit_piece(Instant now, std::uint64_t snapshot_bytes);
   /// Of any snapshot.
   void installed(Instant now, Index index);
   void not_installed(Instant now) { fail(now, "the snapshot was not installed"); }
@@ -86,7 +91,14 @@ class CheckpointRepair {
 
   Index applied() const { return options_.lacks_state ? committed_at_grant_ : machine_.applied(); }
   bool is_allowed() const;
+  bool has_source() const;
+  bool is_essential() const { return options_.lacks_state || store_.is_unwritable(); }
+  bool has_room_for(std::uint64_t bytes) const { return is_essential() || bytes <= store_.room_bytes(); }
   bool is_wanted(Instant now) const;
+  std::uint64_t transfers() const { return receiver_.transfers() - transfers_at_grant_; }
+  void supervise(Instant now);
+  void report_room();
+  void extend_deadline(Instant now) { deadline_ = now + kPatienceFactor * options_.patience; }
   void ask(Instant now);
   void fail(Instant now, const char* reason);
   void end();
@@ -95,11 +107,14 @@ class CheckpointRepair {
   const state::Machine& machine_;
   Driver& driver_;
   const CheckpointStore& store_;
+  SnapshotReceiver& receiver_;
   LogSink& logging_;
 
   std::optional<Term> term_;  // of the leader that has granted the running repair
   Instant granted_at_;
   Index committed_at_grant_;
+  std::uint64_t transfers_at_grant_ = 0;
+  bool lacks_room_ = false;           // as last logged
   Instant waiting_since_ = kNever;    // for a repair without which this member cannot continue
   std::set<MemberId> older_members_;  // whose version sends no snapshot for a repair
   Instant deadline_;

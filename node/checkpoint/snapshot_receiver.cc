@@ -123,8 +123,13 @@ void SnapshotReceiver::install(std::uint16_t feature_level, std::uint64_t max_by
   store_.install(snapshot_, loader, lifetime_.guard(std::move(completion)));
 }
 
+void SnapshotReceiver::cancel(const char* reason) {
+  if (!is_idle() && !is_installing()) refuse({Errc::kStorage, reason});
+}
+
 void SnapshotReceiver::given_up(bool refuse) {
   state_ = State::kIdle;
+  store_.discard();
   if (refuse) reply_(from_, {file_.index, 0, true});
 }
 

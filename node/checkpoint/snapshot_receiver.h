@@ -41,8 +41,15 @@ class SnapshotReceiver {
   /// On failure, given_up() must follow.
   void install(std::uint16_t feature_level, std::uint64_t max_bytes,
                Callback<void(const Result<void>&, state::Machine*)> done);
-  /// `refuse`: the checkpoint was damaged, the leader is to send another.
+  /// Removes the file. `refuse`: the checkpoint was damaged, the leader is to send another.
   void given_up(bool refuse);
+  /// Refuses the snapshot that is being received, if any, and removes its file.
+  void cancel(const char* reason);
+
+  /// How many transfers have begun.
+  std::uint64_t transfers() const { return number_; }
+  bool is_idle() const { return state_ == State::kIdle; }
+  bool is_installing() const { return state_ == State::kInstalling; }
 
  private:
   enum class State { kIdle, kBeginning, kReceiving, kInstalling };

@@ -71,6 +71,8 @@ class SnapshotStore {
   /// The file's bytes at `offset`. Returns: the offset that is wanted next; bytes at any other offset than
   /// the one wanted change nothing. Errors: kStorage (no space; or nothing was begun).
   virtual void write(std::uint64_t offset, Blob bytes, Callback<void(Result<std::uint64_t>)> next_offset) = 0;
+  /// Removes the file that is being received, if any.
+  virtual void discard() {}
   /// The file is whole: checks its digest, gives its rows to `into`, and then, in one step that survives
   /// power loss or has not happened, makes it this member's checkpoint and `at` the base of its log. What the
   /// log holds behind `at` stays if it holds that very entry, and goes otherwise (Raft fig. 13).

@@ -30,6 +30,7 @@ class IncomingSnapshot {
   /// As in node::SnapshotStore.
   Result<std::uint64_t> begin(const node::SnapshotFile& announced);
   Result<std::uint64_t> write(std::uint64_t offset, const Blob& bytes);
+  void discard();
   /// Checks what was received, gives its rows to `into` and makes it durable under the name of a checkpoint.
   /// Durability: file and name survive power loss when this returns.
   /// Errors: as node::SnapshotStore::install(); the file is gone then.
@@ -46,7 +47,6 @@ class IncomingSnapshot {
   };
   std::string path(const std::string& name) const { return path_in(directory_, name); }
   bool broken_off() const { return broken_off_.load(std::memory_order_relaxed); }
-  void discard();
   Result<void> check_bytes();
   void name_as_checkpoint();
   Result<std::unique_ptr<CheckpointDatabase>> open(const raft::Snapshot& at, node::CheckpointLoader& into);

@@ -88,6 +88,11 @@ void SqliteSnapshotStore::write(std::uint64_t offset, Blob bytes,
   });
 }
 
+void SqliteSnapshotStore::discard() {
+  if (loopside_->checkpoints.stopped()) return;  // the next start removes the file
+  loopside_->checkpoints.run([](CheckpointFiles& files) { files.incoming.discard(); });
+}
+
 void SqliteSnapshotStore::install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                                   Callback<void(Result<void>)> done) {
   node::CheckpointLoader& loader = *into;  // of `end`, which outlives the loading
