@@ -13,6 +13,7 @@
 #include "rpc/events/cluster_monitor.h"
 #include "rpc/events/event_cache.h"
 #include "rpc/events/queue_position.h"
+#include "rpc/events/watch_redirects.h"
 #include "rpc/member_info.h"
 #include "rpc/overload.h"
 #include "rpc/reads/newest_changes.h"
@@ -53,6 +54,7 @@ class ProtocolContext : public CallLayer {
   NewestChanges newest_changes;
   EventCache<KeyEvents> key_events;
   EventCache<InstanceEvents> instance_events;
+  WatchRedirects watch_redirects{*this, loop, accounts, identity};
   ConsulSettings consul;
 
   /// For a new connection of any protocol.

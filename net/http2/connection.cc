@@ -130,6 +130,8 @@ void Http2Stream::reset() {
   connection_.bytes_.write_soon();
 }
 
+void Http2Stream::drain_connection() { connection_.drain(); }
+
 /// What nghttp2 calls; `user` is the connection.
 struct Http2Connection::Callbacks {
   static Http2Connection& connection(void* user) { return *static_cast<Http2Connection*>(user); }
@@ -237,9 +239,14 @@ bool Http2Connection::owes_answers() const {
 }
 
 void Http2Connection::stop() {
+  drain();
+  for (auto& [number, request] : requests_) request.exchange->stop();
+}
+
+void Http2Connection::drain() {
+  if (last_taken_ != std::numeric_limits<std::int32_t>::max()) return;
   last_taken_ = nghttp2_session_get_last_proc_stream_id(session_.get());
   nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE, last_taken_, NGHTTP2_NO_ERROR, nullptr, 0);
-  for (auto& [number, request] : requests_) request.exchange->stop();
   bytes_.write_soon();
 }
 

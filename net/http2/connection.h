@@ -70,6 +70,8 @@ class Http2Stream {
   void send_continue();
   /// Breaks off: what was said of the answer is not all of it.
   void reset();
+  /// Sends GOAWAY: the connection accepts no new requests, and closes after the open requests.
+  void drain_connection();
   std::int32_t number() const { return number_; }
 
  private:
@@ -144,6 +146,7 @@ class Http2Connection final : public ServedConnection, private ByteStream::Handl
   void fill(std::string& out) override;
   void ended(const std::optional<Error>& why) override;
 
+  void drain();
   Request* find(std::int32_t number);
   void open(std::int32_t number);
   void take_piece(std::int32_t number, std::string_view bytes);

@@ -107,8 +107,10 @@ MemberStatus read_status(schema::Cluster::MemberStatus::Reader in) {
   status.feature_level = in.getFeatureLevel();
   status.max_feature_level = in.getMaxFeatureLevel();
   status.would_refuse = read_texts(in.getWouldRefuse());
-  if (const auto memory = in.getMemory(); in.hasMemory())
-    status.memory = {memory.getLimit(), memory.getQuota(), memory.getState()};
+  if (const auto memory = in.getMemory(); in.hasMemory()) {
+    status.memory = {memory.getLimit(), memory.getQuota(), memory.getState(), memory.getWatches(),
+                     memory.getWatchBudget()};
+  }
   return status;
 }
 
@@ -150,6 +152,8 @@ void write_status(const MemberStatus& status, schema::Cluster::MemberStatus::Bui
   memory.setLimit(status.memory->limit);
   memory.setQuota(status.memory->quota);
   memory.setState(status.memory->state);
+  memory.setWatches(status.memory->watches);
+  memory.setWatchBudget(status.memory->watch_budget);
 }
 
 using Cluster = schema::Cluster;

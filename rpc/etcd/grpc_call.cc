@@ -81,7 +81,9 @@ void GrpcCall::received(std::string_view bytes) {
 }
 
 void GrpcCall::refuse() {
-  end(refusals::kTooManyRequests.status());
+  Status status = refusals::kTooManyRequests.status();
+  if (method_.is_stream()) status.code = Code::kUnavailable;  // etcd's clients then reopen the stream
+  end(status);
   stream_.release(std::exchange(incoming_, {}).size());
 }
 

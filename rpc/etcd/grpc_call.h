@@ -44,6 +44,7 @@ class GrpcCall final : public net::Http2Exchange, private Responder {
   void send(const pb::RangeResponse& rest, std::vector<config::KeyValue> keys, bool keys_only) override;
   void send(const google::protobuf::Message& rest, std::shared_ptr<WatchEvents> events) override;
   void joined_queue() override { counted_.joined_queue(); }
+  void drain_connection() override { stream_.drain_connection(); }
   void end(const Status& status) override;
   bool has_room() const override;
   void when_room(Callback<void()> then) override;

@@ -81,7 +81,8 @@ std::unique_ptr<net::Http2Exchange> GrpcService::open(net::Http2Stream& stream, 
       parse_grpc_timeout(head.find("grpc-timeout")),
       head.find("hasleader") == "true",
       is_encrypted_,
-      method->name == "Range" ? std::make_shared<ReadTrace>() : nullptr};
+      method->name == "Range" ? std::make_shared<ReadTrace>() : nullptr,
+      method->streams_requests && head.find("user-agent").find("grpc-go/") != std::string_view::npos};
   // A stream waits for a leader as long as one that is there may: etcd's clients take this answer for final.
   if (invocation.needs_leader && !method->is_stream() && context_.cluster_monitor.lacks_leader()) {
     refuse_grpc(stream, refusals::kNoLeader.status());

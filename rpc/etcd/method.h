@@ -32,6 +32,7 @@ struct Invocation {
   bool needs_leader = false;              ///< to be ended while this member knows no leader
   bool is_encrypted = false;              ///< the connection
   std::shared_ptr<ReadTrace> trace = {};  ///< see CallOptions; null if the response is not timed
+  bool resumes_watches = false;           ///< the client reopens the watches of a broken stream
 
   /// For the calls that are made on the way to the answer.
   CallOptions options() const;
@@ -49,6 +50,9 @@ class Responder {
   /// The call has taken its place in a queue, and waits for other callers as long as they like: that is no
   /// time that the member takes.
   virtual void joined_queue() {}
+  /// Makes the client open a new connection for its next calls, which a load balancer can send to another
+  /// member. The calls in progress continue.
+  virtual void drain_connection() {}
   /// The call is over. The Work is destroyed later, never inside this.
   virtual void end(const Status& status) = 0;
   /// Does so little wait for the caller to take it that more may be made?

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -24,6 +25,9 @@ namespace {
 ///
 /// A message that has no events and neither creates nor cancels promises that everything up to its revision
 /// was told.
+///
+/// etcd's clients never reopen a canceled watch, so a watch for which this member has no capacity is delayed.
+/// The established watches continue, unless the stream ends so that its client tries another member.
 class WatchStream final : public Work {
  public:
   WatchStream(const Invocation& invocation, Responder& responder);
@@ -38,11 +42,18 @@ class WatchStream final : public Work {
   void serve();
   void confirm();
   void await_own_writes();
-  void create(const pb::WatchCreateRequest& asked);
-  void open(std::int64_t id, const pb::WatchCreateRequest& asked, config::KeyRange range);
+  Result<void> create(const pb::WatchCreateRequest& asked);
+  Result<void> open(std::int64_t id, const pb::WatchCreateRequest& asked, config::KeyRange range);
   Duration progress_interval(std::int64_t id) const;
   void refuse_watch(std::string_view reason);
   void cancel(std::int64_t id);
+
+  void handle(pb::WatchRequest request);
+  void serve_in_order();
+  bool is_shortage(const Error& error) const;
+  void wait_for_capacity(const Error& shortage);
+  void redirect(const Error& shortage);
+  std::size_t watches_of_connection() const { return caller_->link ? caller_->link->dependents.watches : 0; }
 
   void take_turn(Watched& watched);
   void tell_held_back();
@@ -64,6 +75,7 @@ class WatchStream final : public Work {
   ProtocolContext& context_;
   Responder& responder_;
   const std::shared_ptr<const Caller> caller_;
+  const bool resumes_watches_;
   bool is_over_ = false;
   bool requests_ended_ = false;
 
@@ -75,6 +87,13 @@ class WatchStream final : public Work {
   bool is_confirming_ = false;
   std::size_t past_fence_ = 0;  // the number of requests that have already waited at the ReadFence
   bool is_at_fence_ = false;
+
+  std::list<pb::WatchRequest>
+      delayed_;  // a watch that waits for capacity, and the requests that must follow it
+  std::size_t delayed_bytes_ = 0;
+  Duration waited_{0};  // for capacity, by all watches so far
+  WatchRedirects::History redirects_;
+  std::unique_ptr<Loop::Timer> retry_;
 
   std::map<std::int64_t, std::unique_ptr<Watched>> watches_;
   std::int64_t next_id_ = 0;
@@ -94,6 +113,11 @@ constexpr milliseconds kConfirmTimeout{2000};
 constexpr std::size_t kMaxFragmentBytes = 2 * limits::kMiB;
 // Of telling all watches, before their progress; then others have a turn.
 constexpr milliseconds kMaxTurn{5};
+constexpr Duration kCapacityRetryInterval = WatchRedirects::kFirstPause;
+// A stream without watches reports the shortage after this time, even if no other member has capacity.
+constexpr milliseconds kMaxEmptyStreamWait{5000};
+// Only a client that does not wait for its responses can reach this limit.
+constexpr std::size_t kMaxDelayedBytes = limits::kMiB;
 
 bool is_empty(const config::KeyRange& range) { return !range.end.empty() && range.end <= range.begin; }
 
@@ -149,7 +173,12 @@ struct WatchStream::Watched final : private Watch::Listener {
 };
 
 WatchStream::WatchStream(const Invocation& invocation, Responder& responder)
-    : context_(invocation.context), responder_(responder), caller_(invocation.caller), calls_(context_) {}
+    : context_(invocation.context),
+      responder_(responder),
+      caller_(invocation.caller),
+      resumes_watches_(invocation.resumes_watches),
+      redirects_(context_.watch_redirects.take_history(*caller_)),
+      calls_(context_) {}
 
 WatchStream::~WatchStream() = default;
 
@@ -183,7 +212,7 @@ void WatchStream::receive(const google::protobuf::Message& message) {
 
 void WatchStream::requests_ended() {
   requests_ended_ = true;
-  if (!is_over_ && requests_.empty() && watches_.empty()) end({});
+  if (!is_over_ && requests_.empty() && delayed_.empty() && watches_.empty()) end({});
 }
 
 void WatchStream::serve() {
@@ -195,18 +224,12 @@ void WatchStream::serve() {
     const bool has_waited = confirmed_ > 0 || past_fence_ > 0;
     if (!has_waited && requests_.front().has_create_request() && context_.read_fence.is_closed())
       return await_own_writes();
-    const pb::WatchRequest request = std::move(requests_.front());
+    pb::WatchRequest request = std::move(requests_.front());
     requests_.pop_front();
     request_bytes_ -= cost_of(request);
     if (confirmed_ > 0) --confirmed_;
     if (past_fence_ > 0) --past_fence_;
-    if (request.has_create_request()) {
-      create(request.create_request());
-    } else if (request.has_cancel_request()) {
-      cancel(request.cancel_request().watch_id());
-    } else if (request.has_progress_request()) {
-      request_progress();
-    }
+    handle(std::move(request));
   }
   if (requests_ended_) requests_ended();
 }
@@ -232,21 +255,26 @@ void WatchStream::await_own_writes() {
   }));
 }
 
-void WatchStream::create(const pb::WatchCreateRequest& asked) {
+/// Errors: a shortage, in which case nothing was sent. The client receives any other rejection.
+Result<void> WatchStream::create(const pb::WatchCreateRequest& asked) {
   const std::string first_key(1, '\0');
   config::KeyRange range = range_of(asked.key().empty() ? first_key : asked.key(), asked.range_end());
-  if (is_empty(range)) return refuse_watch("mvcc: watcher range is empty");
-  std::int64_t id = asked.watch_id();
-  if (id == 0) {
-    while (watches_.count(next_id_) > 0) ++next_id_;
-    id = next_id_++;
-  } else if (watches_.count(id) > 0) {
-    return refuse_watch("mvcc: duplicate watch ID provided on the WatchStream");
+  Result<void> answered;
+  if (is_empty(range)) {
+    refuse_watch("mvcc: watcher range is empty");
+  } else if (asked.watch_id() == 0) {
+    while (watches_.contains(next_id_)) ++next_id_;
+    answered = open(next_id_, asked, std::move(range));
+    if (answered) ++next_id_;
+  } else if (watches_.contains(asked.watch_id())) {
+    refuse_watch("mvcc: duplicate watch ID provided on the WatchStream");
+  } else {
+    answered = open(asked.watch_id(), asked, std::move(range));
   }
-  open(id, asked, std::move(range));
+  return answered;
 }
 
-void WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& asked, config::KeyRange range) {
+Result<void> WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& asked, config::KeyRange range) {
   const Revision now = asked.start_revision() == 0 ? std::max(newest(), confirmed_at_) : newest();
   pb::WatchResponse created = response(id, now);
   created.set_created(true);
@@ -256,7 +284,8 @@ void WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& asked, con
     canceled.set_canceled(true);
     const Revision first = std::max(context_.first_watchable(), Revision(1));
     canceled.set_compact_revision(static_cast<std::int64_t>(first.value()));
-    return responder_.send(canceled);
+    responder_.send(canceled);
+    return {};
   }
   WatchKeys request{{std::move(range), now.next()}};
   node::ConfigWatchOptions& wanted = request.options;
@@ -273,13 +302,23 @@ void WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& asked, con
     recovered = context_.newest_changes.find(wanted);
     wanted.from = wanted.from.next();
   }
+  if (redirects_.owed_watches > 0) {
+    --redirects_.owed_watches;
+    request.priority = WatchBudget::Priority::kHigh;
+  }
+  Result<void> answered;
   // Answered at once: there is nothing to compare.
   calls_.ask(std::move(request), options(), [&, this](Result<Answer> opened) {
+    if (!opened && is_shortage(opened.error())) {
+      answered = fail(std::move(opened).error());
+      return;
+    }
     if (!opened) return refuse_watch(why_not_opened(opened.error()));
     responder_.send(created);
     watches_[id] = std::make_unique<Watched>(*this, id, asked, std::get<OpenedWatch>(*opened).watch);
     if (!recovered.empty()) send_changes(*watches_[id], context_.key_events.share({std::move(recovered)}));
   });
+  return answered;
 }
 
 /// Up to a tenth longer, so that watches that were opened together are not all told at once.
@@ -303,6 +342,70 @@ void WatchStream::cancel(std::int64_t id) {
   pb::WatchResponse canceled = response(id, newest());
   canceled.set_canceled(true);
   responder_.send(canceled);
+}
+
+// --- Waiting for capacity ---
+
+/// Requests that concern only established watches overtake a delayed watch.
+void WatchStream::handle(pb::WatchRequest request) {
+  if (request.has_progress_request()) return request_progress();
+  if (request.has_cancel_request() && watches_.contains(request.cancel_request().watch_id())) {
+    cancel(request.cancel_request().watch_id());
+  } else {
+    delayed_bytes_ += cost_of(request);
+    delayed_.push_back(std::move(request));
+  }
+  serve_in_order();
+}
+
+/// Clients match each `created` response with their oldest request.
+void WatchStream::serve_in_order() {
+  while (!is_over_ && !delayed_.empty()) {
+    const pb::WatchRequest& request = delayed_.front();
+    if (request.has_cancel_request()) cancel(request.cancel_request().watch_id());
+    const Result<void> answered =
+        request.has_create_request() ? create(request.create_request()) : Result<void>();
+    if (!answered) {
+      const bool is_full = delayed_bytes_ - cost_of(request) > kMaxDelayedBytes;
+      return is_full ? redirect(answered.error()) : wait_for_capacity(answered.error());
+    }
+    delayed_bytes_ -= cost_of(request);
+    delayed_.pop_front();
+  }
+}
+
+/// Streams that used several members share one connection after a restart, and can exceed its limit together.
+bool WatchStream::is_shortage(const Error& error) const {
+  constexpr std::size_t kLimit = limits::kMaxWatchesPerConnection;
+  return error.code == Errc::kOverloaded || (error.code == Errc::kLimitExceeded &&
+                                             watches_of_connection() >= kLimit && watches_.size() < kLimit);
+}
+
+void WatchStream::wait_for_capacity(const Error& shortage) {
+  if (retry_) return;
+  WatchRedirects& redirects = context_.watch_redirects;
+  if (watches_.empty()) {
+    // etcd's Go client retries within 100 ms, so the member sets the pace.
+    if (redirects.count_targets(*caller_, 0) > 0 && waited_ > Duration(0)) return redirect(shortage);
+    if (waited_ >= kMaxEmptyStreamWait) return end({Code::kUnavailable, shortage.message});
+  } else if (resumes_watches_ && redirects.try_redirect(*caller_, redirects_, watches_.size(), waited_)) {
+    return redirect(shortage);
+  }
+  retry_ = context_.loop.after(kCapacityRetryInterval, [this] {
+    // The fair queue also keeps the timer from being destroyed by its own task.
+    context_.answers.add(options().share(), 1, lifetime_.guard([this] {
+      retry_.reset();
+      waited_ += kCapacityRetryInterval;
+      serve_in_order();
+      if (requests_ended_) requests_ended();
+    }));
+  });
+}
+
+void WatchStream::redirect(const Error& shortage) {
+  // Other watches would keep a drained connection open, so the client's connections would accumulate.
+  if (watches_of_connection() <= watches_.size()) responder_.drain_connection();
+  end({Code::kUnavailable, shortage.message});
 }
 
 // --- What the watches are told ---

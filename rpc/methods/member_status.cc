@@ -9,6 +9,7 @@
 #include "raft/quorum.h"
 #include "registry/catalog/catalog_table.h"
 #include "rpc/accounts/limit_warnings.h"
+#include "rpc/accounts/watch_budget.h"
 #include "rpc/auth/gate.h"
 #include "rpc/member_info.h"
 #include "rpc/probes/probe_outcome.h"
@@ -146,7 +147,8 @@ MemberStatus own_status(const MemberInfo& self) {
   status.max_feature_level = state::kSupportedLevel;
   status.would_refuse = self.gate.would_refuse();
   const node::MemoryStatus memory = self.node.memory();
-  status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total()};
+  status.memory = {memory.limit_bytes, memory.quota_bytes, memory.use.total(), self.watch_budget.used_bytes(),
+                   self.watch_budget.limit_bytes()};
   if (memory.warning) status.warnings.push_back(*memory.warning);
   add_fault_warnings(self, status.warnings);
   std::ranges::copy(self.limit_warnings.active(), std::back_inserter(status.warnings));

@@ -145,7 +145,8 @@ void WatchKeys::start(node::Node& node, const Identity& identity, OpenWatches& w
     if (!pending.is_wanted()) return;
     if (!resumes) return pending.end(fail(std::move(resumes.error())));
     const std::uint64_t connection = pending.options().connection();
-    auto counted = is_counted ? watches.count(pending.options(), name_bytes()) : std::shared_ptr<void>();
+    auto counted =
+        is_counted ? watches.count(pending.options(), name_bytes(), priority) : std::shared_ptr<void>();
     if (!counted) return pending.end(fail(std::move(counted.error())));
     auto watch = std::make_shared<Watch>(watches, pending, *std::move(counted), uses_of(*this));
     watch->in_hub_ =

@@ -128,6 +128,7 @@ struct WatchKeys {
   node::ConfigWatchOptions options;
   Position seen = {};      ///< where the client stood, if it goes on; compared with the history here
   bool is_counted = true;  ///< as one of its connection's; not if a call waits by it, and is counted itself
+  WatchBudget::Priority priority = WatchBudget::Priority::kNormal;
 
   using Declaration = Declare<"watch_keys", OpenedWatch, level::kFirst, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, /*serializable=*/true); }

@@ -43,6 +43,7 @@ class EtcdExchange final : private etcd::Responder {
   void send(const etcd::pb::RangeResponse& rest, std::vector<config::KeyValue> keys, bool keys_only) override;
   void send(const google::protobuf::Message& rest, std::shared_ptr<etcd::WatchEvents> events) override;
   void joined_queue() override { counted_.joined_queue(); }
+  void drain_connection() override { client_.channel.close_after_response(); }
   void end(const etcd::Status& status) override;
   bool has_room() const override;
   void when_room(Callback<void()> then) override;

@@ -100,6 +100,8 @@ kj::Promise<void> stream_events(Client& client, const NativeMethod& method, std:
           : open_feed(client.context, read_service_watch(request.as<schema::Registry::WatchParams>()),
                       options);
   return opened.then([&client, &response, watcher](OpenedFeed feed) {
+    // A load balancer can send a new connection to another member.
+    if (!feed && feed.error().code == Errc::kOverloaded) client.channel.close_after_response();
     if (!feed) return send_error(response, feed.error());
     return stream_feed(client, response, *std::move(feed), watcher);
   });
