@@ -87,12 +87,14 @@ kj::Promise<void> Subscription::serve() {
   }
   // Once it has begun it goes on for ever.
   Instant deadline = begun_ ? kNever : retry_.deadline();
-  return engine_.calls().link(deadline).then([this](Result<kj::Own<Link>> link) -> kj::Promise<void> {
-    if (!link) {
-      return again(nullptr, std::move(link.error()));
-    }
-    return serve_over(kj::mv(*link));
-  });
+  return engine_.calls()
+      .link_for_watch(rejections_, deadline)
+      .then([this](Result<kj::Own<Link>> link) -> kj::Promise<void> {
+        if (!link) {
+          return again(nullptr, std::move(link.error()));
+        }
+        return serve_over(kj::mv(*link));
+      });
 }
 
 kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
@@ -124,6 +126,7 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
         }
         served_since_ = now();
         denial_pause_ = {};
+        rejections_ = 0;
         begun_ = true;
         if (beginning_.get() != nullptr) {
           beginning_->fulfill({});
@@ -169,8 +172,10 @@ kj::Promise<void> Subscription::again(Link* link, Error error) {
     give_up(std::move(error));
     return kj::READY_NOW;
   }
-  // A new connection would only add to the load of a member that has no capacity for the watch.
-  if (link != nullptr && error.code != Errc::kOverloaded) {
+  if (error.code == Errc::kOverloaded || rejections_ > 0) ++rejections_;
+  if (link != nullptr && error.code == Errc::kOverloaded) {
+    engine_.calls().watch_rejected(*link);  // only this watch moves
+  } else if (link != nullptr) {
     engine_.calls().leave(*link, error.message);
   }
   Instant at = now();

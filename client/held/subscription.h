@@ -67,6 +67,7 @@ class Subscription : public Task {
   Instant sent_at_ = kNever;  ///< of the last request to a member
   Instant served_since_ = kNever;
   milliseconds denial_pause_{0};
+  std::size_t rejections_ = 0;  ///< the failed attempts since a member had no capacity for the watch
   session::Retry retry_;
   kj::Own<kj::PromiseFulfiller<Result<void>>> beginning_;  ///< null once begin() is done
   kj::Own<kj::PromiseFulfiller<Error>> member_ended_;

@@ -17,6 +17,10 @@ constexpr milliseconds kBetweenAttempts{250};
 constexpr milliseconds kNameRefreshPause{1000};
 constexpr milliseconds kLeaderPollInterval{500};
 constexpr int kLateConnectFactor = 5;
+// A detour, or the failure to open it, is kept for one step, and for one more step after each full detour.
+constexpr milliseconds kDetourStep{1000};
+constexpr int kMaxDetourSteps = 10;
+constexpr std::size_t kMaxRetiredLinks = 8;
 
 }  // namespace
 
@@ -53,6 +57,63 @@ kj::Promise<Result<kj::Own<Link>>> Channel::link(Instant deadline) {
   return connected_.addBranch()
       .then([this, deadline]() { return link(deadline); })
       .exclusiveJoin(loop_.timer().afterDelay(delay(start, deadline)).then(std::move(unreachable)));
+}
+
+kj::Promise<Result<kj::Own<Link>>> Channel::link_for_watch(std::size_t rejections, Instant deadline) {
+  using Linked = Result<kj::Own<Link>>;
+  if (rejections == 0 || !has_choice() || current_.get() == nullptr) return link(deadline);
+  // The cycle includes a second link to the current address, which can be a load balancer.
+  const std::size_t steps = rejections % (endpoints_.size() + 1);
+  if (steps == 0) return link(deadline);
+  const std::string address = endpoints_.after(current_->address(), steps);
+  return detour_to(address)
+      .dialed.addBranch()
+      .exclusiveJoin(loop_.timer().afterDelay(delay(Duration(connect_timeout_))))
+      .exclusiveJoin(loop_.timer().afterDelay(delay(now(), deadline)))
+      .then([this, address, deadline]() -> kj::Promise<Linked> {
+        const auto found = detours_.find(address);
+        if (found == detours_.end() || found->second.link.get() == nullptr) return link(deadline);
+        return Linked(kj::addRef(*found->second.link));
+      });
+}
+
+void Channel::watch_rejected(const Link& link) {
+  const auto found = detours_.find(link.address());
+  if (found != detours_.end() && found->second.link.get() == &link) found->second.is_full = true;
+}
+
+Channel::Detour& Channel::detour_to(const std::string& address) {
+  const auto [place, is_new] = detours_.try_emplace(address);
+  Detour& detour = place->second;
+  if (!is_new) return detour;
+  const session::Endpoints::Route route = endpoints_.route(address);
+  const auto endpoint = parse_endpoint(route.endpoint);
+  auto dialing =
+      endpoint ? dial(*endpoint, route, Adopt::kAlways) : kj::Promise<kj::Own<Link>>(kj::Own<Link>());
+  detour.dialed =
+      dialing.then([&detour](kj::Own<Link> link) { detour.link = kj::mv(link); }, [](kj::Exception&&) {})
+          .fork();
+  tasks_.add(detour.dialed.addBranch().then([this, address] { return expire_detour(address); }));
+  return detour;
+}
+
+/// Closes an unused detour. A full detour keeps its watches but is replaced, because a new connection may
+/// reach another member.
+kj::Promise<void> Channel::expire_detour(const std::string& address) {
+  return loop_.timer()
+      .afterDelay(delay(kDetourStep * (1 + full_detours_)))
+      .then([this, address]() -> kj::Promise<void> {
+        Detour& detour = detours_.at(address);
+        if (detour.link.get() != nullptr) {
+          full_detours_ = detour.is_full ? std::min(full_detours_ + 1, kMaxDetourSteps - 1) : 0;
+          const bool is_replaced = detour.is_full && retired_.size() < kMaxRetiredLinks;
+          if (detour.link->isShared() && !is_replaced) return expire_detour(address);
+          retired_.push_back(kj::mv(detour.link));
+          prune_later();
+        }
+        detours_.erase(address);
+        return kj::READY_NOW;
+      });
 }
 
 kj::Promise<bool> Channel::has_leader(Instant deadline) {

@@ -2,6 +2,7 @@
 
 #include <kj/async.h>
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -31,6 +32,10 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   kj::Own<Link> current();
   /// Waits for one. Errors: kUnavailable, naming every endpoint and what happened to it.
   kj::Promise<Result<kj::Own<Link>>> link(Instant deadline);
+  /// Like link(), for a watch that members have rejected `rejections` times for lack of capacity. Each
+  /// rejection leads to the next address, on a link that such watches share. The link in use stays.
+  kj::Promise<Result<kj::Own<Link>>> link_for_watch(std::size_t rejections, Instant deadline);
+  void watch_rejected(const Link& link);
   /// Starts to connect unless there is a link.
   void stay_connected();
   /// The member did not serve well: further calls go elsewhere, at least for a while.
@@ -58,6 +63,13 @@ class Channel final : private kj::TaskSet::ErrorHandler {
  private:
   enum class Adopt { kAlways, kIfNoneIsThere };
 
+  /// An additional link for watches.
+  struct Detour {
+    kj::Own<Link> link;  ///< null while connecting, and after a failure to connect
+    kj::ForkedPromise<void> dialed = nullptr;
+    bool is_full = false;  ///< the member has rejected a watch
+  };
+
   /// Begins to connect, if that is not under way.
   void reconnect();
   kj::Promise<void> connect();
@@ -81,6 +93,8 @@ class Channel final : private kj::TaskSet::ErrorHandler {
   kj::Promise<kj::Own<Link>> check(kj::Own<Link> link);
   void adopt(kj::Own<Link> link);
   void members_are(ClusterId cluster, const std::vector<std::string>& endpoints);
+  Detour& detour_to(const std::string& address);
+  kj::Promise<void> expire_detour(const std::string& address);
   void retire();
   void prune_later();
   void taskFailed(kj::Exception&&) override {}
@@ -99,6 +113,8 @@ class Channel final : private kj::TaskSet::ErrorHandler {
 
   kj::Own<Link> current_;  ///< null: none
   std::vector<kj::Own<Link>> retired_;
+  std::map<std::string, Detour> detours_;  ///< by address
+  int full_detours_ = 0;                   ///< in a row
   bool connecting_ = false;
   kj::Own<kj::PromiseFulfiller<void>> linked_;  ///< ends connect(); null: it was never called
   kj::ForkedPromise<void> connected_ = nullptr;

@@ -41,6 +41,11 @@ std::optional<std::string> Endpoints::next(Instant now) {
   return best->address;
 }
 
+std::string Endpoints::after(std::string_view address, std::size_t steps) const {
+  const auto start = std::ranges::find(members_, address, &Member::address) - members_.begin();
+  return members_[(static_cast<std::size_t>(start) + steps) % members_.size()].address;
+}
+
 bool Endpoints::comes_before(const Member& one, const Member& other) {
   auto rank = [](const Member& member) {
     return std::tuple(member.former, std::min(member.failures, kMostFailuresThatCount), member.learnt);

@@ -47,6 +47,8 @@ class Endpoints {
   /// Returns: whom to try now; nullopt if everybody is being tried or left alone: see ready_at(). Those that
   /// failed least come first, of these the configured ones.
   std::optional<std::string> next(Instant now);
+  /// The entry that is `steps` places after `address`, in a cycle of all entries. Requires: size() > 0.
+  std::string after(std::string_view address, std::size_t steps) const;
   /// When next() will have somebody, unless an attempt ends before. Returns: kNever if nobody is left alone.
   Instant ready_at() const;
 
