@@ -90,6 +90,54 @@ class SmallTransactions(Changes):
                 self.assertEqual(self.revisions(), before)
         self.ok(*self.command(numbered(300) | {"workers": "64"}))
 
+    def set_quota(self, size: str) -> None:
+        self.ok("quota", "set", self.prefix[:-1], f"keys:{self.prefix}", "--memory", size)
+
+    def test_a_change_that_exceeds_a_quota_writes_no_part(self) -> None:
+        self.set_quota("100KiB")
+        for options in (("--dry-run",), ()):
+            done = self.run_cli(*self.command(numbered(300), *options))
+            self.assertNotEqual(done.status, 0, done)
+            self.assertRegex(done.err.decode(), "after 128 of 300 keys, so no keys were changed.*quota")
+        self.assertEqual(self.revisions(), [])
+
+    def test_renames_and_rollbacks_pass_above_a_quota(self) -> None:
+        first = self.ok("put", self.prefix + "a", "good value")["revision"]
+        self.ok(*self.command({f"old/{key}": "x" for key in numbered(300)} | {"a": "bad"}))
+        self.set_quota("100")
+        self.ok(*self.command({f"new/{key}": "x" for key in numbered(300)} | {"a": "bad"}, "--delete"))
+        self.ok("rollback", self.prefix, "--prefix", "--to", first)
+        self.assertEqual(len(self.revisions()), 1)
+
+    def test_deletions_come_first_if_nothing_else_fits(self) -> None:
+        self.ok(*self.command({f"z{key}": "x" for key in numbered(200)} | {"zz": "x" * 300_000}))
+        self.set_quota("300KiB")
+        self.ok(*self.command(numbered(500), "--delete"))
+        self.assertEqual(len(self.revisions()), 500)
+
+    def test_a_rollback_skips_the_keys_that_it_may_not_delete(self) -> None:
+        first = self.ok("put", self.prefix + "prod/a", "good")["revision"]
+        self.ok("rule", "set", f"keys:{self.prefix}prod/", "--no-delete")
+        self.ok(*self.command(numbered(200) | {"prod/a": "bad", "prod/b": "added"}))
+        for options in (("--dry-run",), ()):
+            done = self.run_cli("rollback", self.prefix, "--prefix", "--to", first, *options)
+            self.assertEqual((done.status, done.json["skipped"]), (0, [{"key": self.prefix + "prod/b", "reason": "no_delete"}]))
+            self.assertIn(b"prod/b, which a --no-delete rule protects", done.err)
+            self.assertNotIn(b"--include-held", done.err)
+        self.assertEqual([entry["value"] for entry in self.ok("get", self.prefix, "--prefix")["entries"]], ["good", "added"])
+        self.assertEqual(self.run_cli("rollback", self.prefix + "prod/b", "--to", first).status, 1)
+
+
+class LittleMemory(Changes):
+    server_options = ("--max-memory", "16MiB", "--max-txn-ops", "128")
+
+    def test_an_import_must_fit_completely_and_top_names_the_keys(self) -> None:
+        fitting = self.ok("status")["members"][0]["memory"]["quota"] // 1050
+        self.assertIn(b"no keys were changed", self.run_cli(*self.command(numbered(2 * fitting, "x" * 400))).err)
+        self.assertEqual(self.revisions(), [])
+        self.ok(*self.command(numbered(fitting, "x" * 400)))
+        self.assertRegex(self.run_cli("top", text=True).out.decode(), r"(?s)\n\(keys\) +\d+% +memory.*holdfast usage")
+
 
 if __name__ == "__main__":
     unittest.main()

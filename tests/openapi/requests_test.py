@@ -98,6 +98,9 @@ class Responses(DescribedApi):
         second = self.ok("config/rules", **first["next"])
         rules = first["rules"] + second["rules"] + self.ok("config/rules", **second["next"])["rules"]
         self.assertEqual([rule["type"] for rule in rules], ["any", "int", "enum"])
+        verdict = self.ok("config/dryRun", transaction={"then": [{"put": {"key": "dry"}}, {"delete": {"range": {"prefix": "ruled/"}}}]},
+                          earlier=[{"quota": "", "addedBytes": 0, "freedBytes": 1}])
+        self.assertEqual([violation["step"] for violation in verdict["violations"]], [1])
         self.ok("config/removeRule", range={"prefix": "ruled/"})
         self.assertEqual(self.error("config/removeRule", range={"prefix": "ruled/"})["code"], "key_not_found")
 

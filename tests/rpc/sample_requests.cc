@@ -89,6 +89,8 @@ std::vector<Request> sample_requests() {
       state::SetRule{{"a", "b"}, {config::Rule::Type::kInt, "1", "64", {"x"}, true}},
       state::RemoveRule{{"a", "b"}},
       ListRules{"a", Page{"cursor", 7}, true},
+      DryRunTransaction{{{{}, {state::PutStep{"k", Blob("v"), {}}}, {}}, {{{}, false}}},
+                        {{"", 5}, {"shop", -6}}},
       state::GrantLease{milliseconds(5000), LeaseId(77)},
       state::RevokeLease{LeaseId(11), {EndReason::Kind::kLostContact}},
       KeepAlive{{LeaseId(1), LeaseId(2)}, {{4, Token(13), true}, {.attempt = 5, .is_finished = true}}},
