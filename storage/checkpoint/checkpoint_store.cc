@@ -463,8 +463,8 @@ void SqliteCheckpointStore::checkpoint_wal_if_due(Maintenance maintained) {
     checkpoint_wal(WalCheckpoint::kTruncate);
   } else if (is_large(on_.checkpoint->wal_frames())) {
     if (!checkpoint_wal(WalCheckpoint::kPassive) || options_.space == nullptr) return;
-    // The database file may have grown into the log's share of the disk.
-    if (!options_.space->has_room_for_checkpoints()) checkpoint_wal(WalCheckpoint::kTruncate);
+    // The database file may have grown so much that space is short.
+    if (!options_.space->has_room_beside(0)) checkpoint_wal(WalCheckpoint::kTruncate);
   }
 }
 
