@@ -240,6 +240,25 @@ func (m *members) avoidOverload(usual *route) (*route, time.Duration) {
 	return usual, usual.overloadedUntil.Sub(now)
 }
 
+// skip returns a detour to the endpoint that is count places after the usual route's endpoint.
+func (m *members) skip(usual *route, count int) *route {
+	if count == 0 {
+		return usual
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var cycle []*endpoint
+	for _, h := range m.hosts {
+		cycle = append(cycle, h.endpoints...)
+	}
+	for i, e := range cycle {
+		if e == usual.endpoint {
+			return m.dialer.newDetour(cycle[(i+count)%len(cycle)])
+		}
+	}
+	return usual
+}
+
 // randomDetour forgets all failures, and returns a route to a random configured endpoint, or nil.
 func (m *members) randomDetour() *route {
 	m.mu.Lock()
@@ -357,12 +376,12 @@ func (m *members) update(names []string) {
 
 // streamRoute is like avoidOverload. Discovery needs a stream, so a client that knows only overloaded members
 // requests its first list of members with a call.
-func (m *members) streamRoute(ctx context.Context, usual *route) (*route, time.Duration) {
-	used, rest := m.avoidOverload(usual)
+func (m *members) streamRoute(ctx context.Context, usual *route, detour int) (*route, time.Duration) {
+	used, rest := m.avoidOverload(m.skip(usual, detour))
 	m.mu.Lock()
 	needsList := m.needsList
 	m.mu.Unlock()
-	if rest == 0 || !needsList {
+	if rest == 0 && detour == 0 || !needsList {
 		return used, rest
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -377,7 +396,8 @@ func (m *members) streamRoute(ctx context.Context, usual *route) (*route, time.D
 	}
 	for {
 		lookup := m.nextLookup()
-		if used, rest = m.avoidOverload(usual); rest == 0 || lookup == nil || ctx.Err() != nil {
+		used, rest = m.avoidOverload(m.skip(usual, detour))
+		if rest == 0 || lookup == nil || ctx.Err() != nil {
 			return used, rest
 		}
 		select {

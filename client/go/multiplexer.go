@@ -10,6 +10,8 @@ import (
 // shares a few streams.
 const batchDelay = 25 * time.Millisecond
 
+const maxPinnedStreams = 32
+
 var errWatchStopped = fail(temporary, "the watch was stopped")
 
 // A watch is one entry of streams/watch. Its functions run under multiplexer.mu, so they must neither block
@@ -52,6 +54,7 @@ type multiplexer struct {
 	failedOver    bool                // the next healthy stream sets rebalanceAt
 	rebalanceAt   time.Time
 	sharedRetryAt time.Time // of the watches that have failed individually
+	detour        int       // new streams skip this many endpoints, because members had no capacity for a watch
 
 	// The result of the last failed stream, also guarded by mu.
 	pace              backoff
@@ -104,7 +107,7 @@ func (m *multiplexer) carry(ctx context.Context, w *watch) *failure {
 	m.mu.Lock()
 	w.ended, w.healthy = make(chan *failure, 1), false
 	m.enqueue(w)
-	m.changeCount(1)
+	m.changeCount(w, 1)
 	m.mu.Unlock()
 	select {
 	case f := <-w.ended:
@@ -162,9 +165,11 @@ func (m *multiplexer) enqueue(w *watch) {
 	m.isAwaited = m.isAwaited || !w.established
 }
 
-func (m *multiplexer) changeCount(by int) {
+func (m *multiplexer) changeCount(w *watch, by int) {
 	m.count += by
-	m.consolidateAt = time.Now().Add(time.Second + time.Duration(m.count)*10*time.Millisecond)
+	if !w.wasEnded || m.consolidateAt.IsZero() { // Retries must not postpone the consolidation forever.
+		m.consolidateAt = time.Now().Add(time.Second + time.Duration(m.count)*10*time.Millisecond)
+	}
 	signal(m.wake)
 }
 
@@ -177,7 +182,7 @@ func (m *multiplexer) end(w *watch, f *failure) {
 		}
 	}
 	delete(m.pending, w)
-	m.changeCount(-1)
+	m.changeCount(w, -1)
 	if w.stream = nil; f != nil {
 		w.fail(f)
 	}
@@ -246,32 +251,47 @@ func (m *multiplexer) openPending() {
 	m.pending, m.isAwaited = map[*watch]struct{}{}, false
 	for size := len(batch); absorbs && len(m.streams) > 0; {
 		s := m.streams[len(m.streams)-1]
-		if s.size > size || s.isFull || !m.canReopen(s) {
+		if s.size > size || s.isFull || !m.canReopen(s) || m.isPinned(len(m.streams)-1) {
 			break
 		}
 		size += s.size
 		batch = append(m.close(s), batch...) // A member that is short of memory rejects the last watches.
 	}
-	m.open(batch, nil)
+	m.open(batch, nil, m.detour)
 }
 
 // consolidate merges the streams that have unused capacity or removed watches.
 func (m *multiplexer) consolidate() bool {
-	var sparse []*sharedStream
-	for _, s := range m.streams {
-		if !s.isFull || s.hasRemoved() {
+	var sparse, pinned []*sharedStream
+	for i, s := range m.streams {
+		if m.isPinned(i) {
+			pinned = append(pinned, s)
+		} else if !s.isFull || s.hasRemoved() {
 			sparse = append(sparse, s)
 		}
 	}
-	return len(sparse) == 0 || len(sparse) == 1 && !sparse[0].hasRemoved() || m.reopen(sparse, nil)
+	done := len(sparse) == 0 || len(sparse) == 1 && !sparse[0].hasRemoved() || m.reopen(sparse, nil, m.detour)
+	for _, s := range pinned {
+		// Reopening on the same member frees the capacity of the removed watches.
+		if s.hasRemoved() && !m.reopen([]*sharedStream{s}, nil, s.detour) {
+			done = false
+		}
+	}
+	return done
 }
 
 // rebalance tries a random member, because a failover concentrates the clients on the surviving members.
 func (m *multiplexer) rebalance() bool {
-	return m.reopen(append([]*sharedStream(nil), m.streams...), m.client.members.randomDetour())
+	for i, s := range m.streams {
+		if m.isPinned(i) || !m.canReopen(s) {
+			return m.isPinned(i)
+		}
+	}
+	m.detour = 0
+	return m.reopen(append([]*sharedStream(nil), m.streams...), m.client.members.randomDetour(), 0)
 }
 
-func (m *multiplexer) reopen(streams []*sharedStream, trial *route) bool {
+func (m *multiplexer) reopen(streams []*sharedStream, trial *route, detour int) bool {
 	for _, s := range streams {
 		if !m.canReopen(s) {
 			return false
@@ -281,12 +301,26 @@ func (m *multiplexer) reopen(streams []*sharedStream, trial *route) bool {
 	for _, s := range streams {
 		batch = append(batch, m.close(s)...)
 	}
-	m.open(batch, trial)
+	m.open(batch, trial, detour)
 	return true
 }
 
 func (m *multiplexer) canReopen(s *sharedStream) bool {
 	return len(s.incomplete) == 0 && !s.lostLeader && !m.client.outages.isFailing()
+}
+
+// isPinned reports whether a stream was open during a shortage. Such a stream is neither merged nor moved,
+// because its watches could be rejected.
+func (m *multiplexer) isPinned(index int) bool {
+	return m.streams[index].detour != m.detour && index < maxPinnedStreams
+}
+
+// advanceDetour selects the next endpoint after a rejected watch, and after any failure of a detour.
+func (m *multiplexer) advanceDetour(s *sharedStream, f *failure) {
+	isFull := f.Code == "overloaded" && f.status == 0
+	if s.detour == m.detour && (isFull || s.detour > 0 && f.class != refused) {
+		m.detour++
+	}
 }
 
 // pauseAfter delays the next opening. Streams that were open together count as one failure.

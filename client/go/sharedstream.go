@@ -40,12 +40,12 @@ type sharedStream struct {
 func (s *sharedStream) hasRemoved() bool { return len(s.watches)+s.ended < s.size }
 
 // open starts as many streams as the batch needs. The caller must hold m.mu.
-func (m *multiplexer) open(batch []*watch, trial *route) {
+func (m *multiplexer) open(batch []*watch, trial *route, detour int) {
 	for len(batch) > 0 {
 		s := &sharedStream{owner: m, opened: time.Now(), trial: trial,
 			watches: map[string]*watch{}, incomplete: map[*watch]struct{}{}}
 		s.stream = stream{method: "streams/watch", handle: s.dispatch, confirmed: s.confirm, via: trial,
-			heartbeat: maxHeartbeatInterval, isShared: true, leaderless: m.leaderless}
+			heartbeat: maxHeartbeatInterval, isShared: true, leaderless: m.leaderless, detour: detour}
 		needsToken := s.fill(batch)
 		batch = batch[s.size:]
 		var ctx context.Context
@@ -118,13 +118,14 @@ func (s *sharedStream) recoverFrom(f *failure) {
 	blamesWatch := f.class != temporary && (f.status == http.StatusBadRequest ||
 		f.status == http.StatusRequestEntityTooLarge || f.Code == ErrLimitExceeded && !f.local)
 	if blamesWatch && s.size > 1 { // Bisection finds the culprit without a connection for each watch.
-		m.open(watches[:len(watches)/2], nil)
-		m.open(watches[len(watches)/2:], nil)
+		m.open(watches[:len(watches)/2], nil, s.detour)
+		m.open(watches[len(watches)/2:], nil, s.detour)
 		return
 	}
 	isFinal := blamesWatch || f.class == refused
 	if !isFinal {
 		m.pauseAfter(s, f)
+		m.advanceDetour(s, f)
 	}
 	for _, w := range watches {
 		if w.token = s.token; isFinal && !(w.anonymous && f.local) { // A local failure is that of the login.
@@ -150,6 +151,7 @@ func (s *sharedStream) dispatch(e *event) error {
 	case e.name == "ended":
 		f := e.failure(s.responder)
 		s.owner.client.record(context.Background(), s.responder, f)
+		s.owner.advanceDetour(s, f)
 		s.ended, w.wasEnded = s.ended+1, true
 		s.owner.end(w, f)
 	default:

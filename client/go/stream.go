@@ -69,6 +69,7 @@ type stream struct {
 	isShared  bool               // an ended event ends only one watch
 	confirmed func()             // optional; called when an event shows that the stream is current
 	via       *route             // optional; replaces the client's route for one attempt
+	detour    int                // the number of endpoints to skip
 
 	token       string // of the current attempt
 	established bool   // a member has accepted the request, so a rejected secret is probably being rotated
@@ -124,7 +125,7 @@ func (c *Client) streamOnce(parent context.Context, s *stream) *failure {
 	if s.via != nil {
 		used, s.via = s.via, nil
 	}
-	used, rest := c.members.streamRoute(parent, used)
+	used, rest := c.members.streamRoute(parent, used, s.detour)
 	if rest > 0 {
 		f = fail(temporary, "%s is overloaded, and accepts no new streams", used)
 		f.retryAfter = rest

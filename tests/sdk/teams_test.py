@@ -142,11 +142,12 @@ class EndedWatches(Scenario):
     def end(self, stream, prefix):
         stream.event("ended", id=stream.ids[prefix], error={"code": "overloaded", "message": "injected by the test"})
 
-    def open_watches(self, prefixes):
-        """Returns the stream that carries all watches."""
+    def open_watches(self, prefixes, total=None):
+        """Returns the stream that carries all these watches, or `total` watches."""
         for prefix in prefixes:
             self.client.open("watch", prefix=prefix, **{"from": 1})
-        return until(lambda: next((one for one in list(self.member.streams) if len(one.ids) == len(prefixes)), None), "one stream")
+        total = total or len(prefixes)
+        return until(lambda: next((one for one in list(self.member.streams) if len(one.ids) == total), None), "one stream")
 
     def test_rejected_watches_retry_together_with_backoff_and_leave_the_other_watch_open(self):
         rejected = [f"rejected/{number}/" for number in range(15)]
@@ -166,24 +167,40 @@ class EndedWatches(Scenario):
         until(lambda: len({prefix for one in list(self.member.streams) if one is not stream for prefix in one.ids}) >= len(rejected),
               "the watches are open again")
 
+    def test_after_a_rejection_only_a_removed_watch_reopens_the_established_watches(self) -> None:
+        removed = self.client.open("watch", prefix="removed/", **{"from": 1})
+        self.client.open("watch", prefix="kept/", **{"from": 1})
+        stream = self.open_watches(["rejected/"], total=3)
+        self.rejected.add("rejected/")
+        self.opened.clear()
+        self.end(stream, "rejected/")
+        until(lambda: self.opened, "the watch is retried")
+        self.rejected.clear()
+        self.open_watches([f"new/{number}/" for number in range(4)], total=5)
+        self.assertIn(stream, self.member.streams)
+        self.client.release(removed)
+        until(lambda: any(prefixes == ["kept/"] for _, prefixes in self.opened), "the stream is reopened alone")
+
     def test_a_new_watch_follows_the_established_watches_in_a_request(self):
         self.assertEqual(list(self.open_watches(["old/", "new/"]).ids), ["old/", "new/"])
 
 
-class WatchBudget(Scenario):
+class SmallMembers(Scenario):
     server_options = ("--max-memory", "128MiB")
 
-    def exhaust_budget(self, stack):
+    def exhaust_budget(self, stack, member="n1"):
         """Opens watches from the client's address until the member rejects one."""
         body = {"watches": [{"id": str(number), "service": {"service": "s"}} for number in range(1000)]}
         while True:
-            stream = stack.enter_context(request(self.cluster.endpoint("n1"), "/v1/streams/watch", body))
+            stream = stack.enter_context(request(self.cluster.endpoint(member), "/v1/streams/watch", body))
             results = (line for line in stream if line.startswith((b"event: watching", b"event: ended")))
             for _ in body["watches"]:
                 if b"ended" in next(results):
                     self.assertEqual(json.loads(stream.readline().removeprefix(b"data:"))["error"]["code"], "overloaded")
                     return
 
+
+class WatchBudget(SmallMembers):
     def test_a_watch_opens_when_the_budget_allows_it_and_a_lock_stays_held(self):
         client = self.connect()
         lock = self.hold(client, ttl_ms=SHORT_TTL_MS)
@@ -195,6 +212,28 @@ class WatchBudget(Scenario):
         client.result(watch)
         self.expect_revision(client, watch, client.put(self.key, "value"), {self.key: "value"})
         self.assertTrue(client.is_safe(lock))
+        self.assertEqual(client.logged("cluster is unavailable"), [])
+
+
+class FullMembers(SmallMembers):
+    size = 3
+
+    def test_rejected_watches_find_the_only_member_with_capacity(self) -> None:
+        client = self.connect(endpoints=[self.proxy.address])
+        established = self.watch(client)
+        self.await_one_stream()
+        with contextlib.ExitStack() as stack:
+            for member in ("n1", "n2"):
+                self.exhaust_budget(stack, member)
+            # A small watch can fit into the remainder of a budget.
+            prefix = self.prefix + "x" * 900 + "/"
+            follower = client.open("follow", prefix=prefix)
+            values = {prefix + "key": "1"}
+            self.expect_revision(client, established, self.cluster.write(values), values)
+            self.await_copy(client, follower, values)
+            resolvers = [client.open("resolver", service=f"{self.name}-{number}") for number in range(4)]
+            self.cluster.register(self.name + "-3", "web")
+            until(lambda: client.outcome(client.send("pick", handle=resolvers[-1])) == "ok", "the resolver has the instance")
         self.assertEqual(client.logged("cluster is unavailable"), [])
 
 

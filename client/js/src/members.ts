@@ -69,11 +69,13 @@ export class Members {
     return renewing?.member === member && !pool.hasIdle && renewing.pool.hasIdle ? renewing.pool : pool;
   }
 
-  /** Like route(), but avoids the members that have rejected a stream. */
-  streamRoute(): Route | undefined {
+  /** Like route(), but skips `detour` addresses, and avoids the members that have rejected a stream. */
+  streamRoute(detour = 0): Route | undefined {
     const route = this.route();
-    if (!route || acceptsStreams(route.member)) return route;
-    const member = this.#healthiest(this.#members.filter(acceptsStreams)) ?? route.member;
+    if (!route) return undefined;
+    const cycle = this.#members;
+    let member = cycle[(cycle.indexOf(route.member) + detour) % cycle.length] ?? route.member;
+    if (!acceptsStreams(member)) member = this.#healthiest(cycle.filter(acceptsStreams)) ?? member;
     return { member, pool: member.pool };
   }
 

@@ -11,6 +11,7 @@ const MAX_REQUEST_BYTES = 512 * 1024;
 const OVERHEAD_BYTES = 48;
 /** Further watches wait and form one batch, so that a slow member does not cost a connection per watch. */
 const MAX_STARTING_STREAMS = 4;
+const MAX_PINNED_STREAMS = 32;
 const BUSY_PAUSE_MS = 20;
 const CONSOLIDATION_MS = 1000;
 const CONSOLIDATION_MS_PER_WATCH = 10;
@@ -37,6 +38,8 @@ export class Multiplexer {
   readonly #opening = new Alarm(() => { this.#open(); });
   readonly #consolidation = new Alarm(() => { this.#consolidate(); });
   readonly #rebalancing = new Alarm(() => { this.#rebalance(); });
+  /** New streams skip this many addresses, because members had no capacity for a watch. */
+  #detour = 0;
   #firstChangeAt: number | undefined;
   #maxRequestBytes = MAX_REQUEST_BYTES;
   /** Shared by the watches that fail together, because the minimum of many random pauses is not random. */
@@ -86,7 +89,7 @@ export class Multiplexer {
       }
       if (this.#batches.length === 0) this.#batchPending();
       const batch = this.#batches.shift()?.filter((watcher) => this.#watchers.has(watcher));
-      if (batch?.length) void this.#read(new WatchStream(batch));
+      if (batch?.length) void this.#read(new WatchStream(batch, this.#detour));
     }
   }
 
@@ -96,7 +99,7 @@ export class Multiplexer {
     this.#jitter = jitter();
     // A watch that keeps failing must not interrupt the other watches with each retry.
     const absorbs = this.#isHealthy() && batch.some(({ failures }) => failures === 0);
-    for (const stream of absorbs ? [...this.#streams].reverse() : []) {
+    for (const stream of absorbs ? this.#unpinned().reverse() : []) {
       if (stream.size > batch.length || stream.size + batch.length > MAX_WATCHES) break;
       // A member that is short of memory rejects the last watches.
       if (stream.canReopen) batch.unshift(...this.#close(stream));
@@ -125,15 +128,30 @@ export class Multiplexer {
     this.#streams.add(stream);
     this.#scheduleConsolidation();
     try {
-      await stream.read(this.#rpc, (watcher, failure) => { this.#fail(watcher, failure); });
+      await stream.read(this.#rpc, (watcher, failure) => {
+        if (failure.code === "overloaded" || stream.detour > 0) this.#skipAddress(stream, failure);
+        this.#fail(watcher, failure);
+      });
     } catch (error) {
       const watchers = this.#close(stream);
+      if (watchers.length > 0 && stream.detour > 0) this.#skipAddress(stream, error);
       if (watchers.length > 0 && stream.size > 1 && error instanceof Failure && error.concernsRequest) {
         this.#bisect(watchers, error);
       } else {
         for (const watcher of watchers) this.#fail(watcher, error);
       }
     }
+  }
+
+  /** Streams that fail together skip only one address. */
+  #skipAddress({ detour }: WatchStream, error: unknown): void {
+    if (detour === this.#detour && error instanceof Failure && error.kind !== "rejected") this.#detour++;
+  }
+
+  /** A stream that was open during a shortage is not merged, because its watches could be rejected. */
+  #unpinned(): WatchStream[] {
+    return [...this.#streams]
+      .filter((stream, index) => index >= MAX_PINNED_STREAMS || stream.detour === this.#detour);
   }
 
   /** Retries each half of a rejected request, so that in the end only the invalid watches fail. */
@@ -169,19 +187,26 @@ export class Multiplexer {
 
   #consolidate(): void {
     this.#firstChangeAt = undefined;
-    const streams = [...this.#streams];
+    const streams = this.#unpinned();
+    for (const pinned of [...this.#streams].filter((one) => one.hasRemoved && !streams.includes(one))) {
+      // Reopening on the same member frees the capacity of the removed watches.
+      if (!pinned.canReopen || !this.#isHealthy()) this.#scheduleConsolidation();
+      else void this.#read(new WatchStream(this.#close(pinned), pinned.detour));
+    }
     const watchers = streams.flatMap((stream) => stream.watchers);
     const hasRemoved = streams.some((stream) => stream.hasRemoved);
     if (!hasRemoved && streams.length <= this.#pack(watchers).length) return;
-    if (this.#canReopenAll()) this.#reopenAll();
+    if (this.#canReopenAll()) this.#reopen(streams);
     else this.#scheduleConsolidation();
   }
 
   /** After a failover, most clients use the same members. This spreads the clients out again. */
   #rebalance(): void {
+    if (this.#unpinned().length < this.#streams.size) return;
     if (this.#canReopenAll()) {
+      this.#detour = 0;
       this.#rpc.members.startOver();
-      this.#reopenAll();
+      this.#reopen([...this.#streams]);
     } else {
       this.#rebalancing.set(MINUTE_MS * jitter());
     }
@@ -195,8 +220,8 @@ export class Multiplexer {
     return this.#isHealthy() && [...this.#streams].every(({ canReopen }) => canReopen);
   }
 
-  #reopenAll(): void {
-    this.#batches.push(...this.#pack([...this.#streams].flatMap((stream) => this.#close(stream))));
+  #reopen(streams: WatchStream[]): void {
+    this.#batches.push(...this.#pack(streams.flatMap((stream) => this.#close(stream))));
     this.#open();
   }
 }

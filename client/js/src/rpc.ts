@@ -177,11 +177,12 @@ export class Rpc {
   }
 
   /** Makes one attempt at a stream. An `ended` event is thrown as a Failure, unless it names a watch. */
-  async *stream(method: string, request: object, heartbeatMs: number, limits: Limits):
+  async *stream(method: string, request: object, heartbeatMs: number, limits: Limits, detour = 0):
       AsyncGenerator<StreamEvent, void> {
     const token = await this.#auth.token(limits);
-    let route;
-    while (!(route = this.members.streamRoute())) await this.#resolve(limits);
+    let route = this.members.route();
+    if (route && detour > 0 && this.members.needsList) await this.#requestList(route, limits);
+    while (!(route = this.members.streamRoute(detour))) await this.#resolve(limits);
     const attempt = { ...limits, ...route, method, token, body: { ...request, heartbeatMs } };
     const openedAt = now();
     const keepUntil = openedAt + LEADERLESS_STREAM_MS * jitter();

@@ -67,7 +67,7 @@ export class WatchStream {
   hasStarted = false;
   lacksLeader = false;
 
-  constructor(watchers: readonly Watcher[]) {
+  constructor(watchers: readonly Watcher[], readonly detour: number) {
     this.size = watchers.length;
     for (const watcher of watchers) {
       const id = String(this.#ids.size);
@@ -112,7 +112,7 @@ export class WatchStream {
     const watches = [...this.#byId.values()].map(({ request }) => request);
     const heartbeatMs = watches.every((watch) => "cluster" in watch) ? DISCOVERY_HEARTBEAT_MS : HEARTBEAT_MS;
     const limits = { signal: this.#scope.signal, deadline: Infinity };
-    for await (const event of rpc.stream("streams/watch", { watches }, heartbeatMs, limits)) {
+    for await (const event of rpc.stream("streams/watch", { watches }, heartbeatMs, limits, this.detour)) {
       this.#dispatch(event, onEnded);
       this.#trackLeader(event.name);
       if (this.isClosed) return;

@@ -149,17 +149,18 @@ class Members:
             hosts = ", ".join(address.host for address in self._names)
             raise unavailable("; ".join(errors()) or f"the host name {hosts} could not be resolved in time")
 
-    async def borrow(self, use: Use, deadline: float, on_loan: Callable[[Loan], None] | None = None) -> Loan:
+    async def borrow(self, use: Use, deadline: float, on_loan: Callable[[Loan], None] | None = None, detour: int = 0) -> Loan:
         """Tries all addresses of a name, and the addresses that are not known to be unreachable, without a pause.
 
         on_loan: Receives each loan before its connection is opened.
+        detour: Prefers the address that is this many places after the current address.
         """
         errors: dict[Endpoint, str] = {}
         while True:
             await self.resolve(deadline)
-            if use is Use.STREAM and self._needs_list and not self._accepts_streams():
+            if use is Use.STREAM and self._needs_list and (detour or not self._accepts_streams()):
                 await self._request_list(min(deadline, now() + _LIST_TIMEOUT))
-            endpoint = self._choose(use, errors)
+            endpoint = self._choose(use, errors, detour)
             idle = endpoint.borrow(use)
             connection = idle or Connection(self._runtime, endpoint.address, endpoint.target, use is Use.RENEWAL)
             loan = Loan(endpoint, connection, use)
@@ -209,11 +210,16 @@ class Members:
         await self._changed.until(
             lambda: self._accepts_streams() or all(one.targets or one.error for one in self._names.values()), deadline)
 
-    def _choose(self, use: Use, tried: Container[Endpoint]) -> Endpoint:
+    def _choose(self, use: Use, tried: Container[Endpoint], detour: int) -> Endpoint:
         self._current = self._current or self._best(self._endpoints.values(), tried)
         if use is Use.RENEWAL:
             self._renewing = self._renewing or self._current
             return self._renewing
+        if detour:
+            cycle = list(self._endpoints.values())
+            endpoint = cycle[(cycle.index(self._current) + detour) % len(cycle)]
+            if endpoint not in tried and not endpoint.is_overloaded(use):
+                return endpoint
         if not self._current.is_overloaded(use):
             return self._current
         # The client keeps its member, because the renewals may not get a connection elsewhere.

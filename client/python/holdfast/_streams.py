@@ -13,7 +13,7 @@ import random
 from collections.abc import Iterable
 
 from ._clock import now
-from ._errors import HoldfastError, is_transient, reason_of, rejected
+from ._errors import HoldfastError, code_of, is_transient, reason_of, rejected
 from ._model import Json
 from ._runtime import Runtime
 from ._transport import BAD_REQUEST, Transport, encode_json
@@ -27,6 +27,7 @@ _MERGE_DELAY = 1
 _MERGE_DELAY_PER_WATCH = 0.01
 _MANY_STREAMS = 12  # With more streams, new watches are collected for _BATCH_DELAY.
 _BATCH_DELAY = 0.05
+_MAX_PINNED_STREAMS = 32
 _HEALTHY_TIME = 1
 _SPREAD_DELAY = (60, 300)
 _MAX_LOGINS = 2
@@ -78,7 +79,8 @@ class Watcher:
 class _Stream:
     """One request to streams/watch. The ID of a watch is its index."""
 
-    def __init__(self) -> None:
+    def __init__(self, detour: int) -> None:
+        self.detour = detour
         self.watchers: dict[str, Watcher] = {}  # including those that have left
         self.requests: list[Json] = []
         self.live: dict[Watcher, int] = {}  # with the size of each request
@@ -110,6 +112,7 @@ class Streams:
         self._results: dict[Watcher, asyncio.Future[HoldfastError | None]] = {}
         self._batch: dict[Watcher, None] = {}
         self._streams: list[_Stream] = []  # oldest first
+        self._detour = 0  # New streams skip this many addresses, because members had no capacity for a watch.
         self._batch_timer = Timer(self._open_batch)
         self._merge_timer = Timer(self._merge)
         self._spread_timer = Timer(self._spread)
@@ -152,30 +155,46 @@ class Streams:
             stream.has_unwanted |= not has_ended
             if not stream.live:
                 self._close([stream])
-            self._merge_later()
+            self._merge_later(postpones=not has_ended)
 
     def _open_batch(self) -> None:
         batch, self._batch = list(self._batch), {}
         # A watch that keeps failing must not interrupt the other watches with each retry.
-        for stream in [] if all(watcher.was_ended for watcher in batch) else self._streams[::-1]:
+        is_retry = all(watcher.was_ended for watcher in batch)
+        for stream in [] if is_retry else self._unpinned()[::-1]:
             if len(stream.live) <= min(len(batch), _MAX_WATCHES - len(batch)) and self._can_reopen(stream):
                 batch = self._close([stream]) + batch  # A member that is short of memory rejects the last watches.
         self._open(batch)
-        self._merge_later()
+        self._merge_later(postpones=not is_retry)
+
+    def _unpinned(self) -> list[_Stream]:
+        """A stream that was open during a shortage is neither merged nor moved, because its watches could be rejected."""
+        return [stream for index, stream in enumerate(self._streams) if stream.detour == self._detour or index >= _MAX_PINNED_STREAMS]
+
+    def _skip_address(self, stream: _Stream) -> None:
+        if stream.detour == self._detour:
+            self._detour += 1
 
     def _can_reopen(self, stream: _Stream) -> bool:
         return (stream.has_leader and not self._transport.outage.last_error
                 and all(watcher.is_settled for watcher in stream.live))
 
-    def _merge_later(self) -> None:
-        self._merge_timer.set(_MERGE_DELAY + _MERGE_DELAY_PER_WATCH * len(self._results))
+    def _merge_later(self, postpones: bool = True) -> None:
+        if postpones or not self._merge_timer.is_set:
+            self._merge_timer.set(_MERGE_DELAY + _MERGE_DELAY_PER_WATCH * len(self._results))
 
     def _merge(self) -> None:
         def is_wasteful(streams: list[_Stream]) -> bool:
             return (any(stream.has_unwanted for stream in streams)
                     or len(streams) > math.ceil(math.fsum(stream.load() for stream in streams)))
 
-        partial = [stream for stream in self._streams if stream.has_unwanted or stream.load() < 1]
+        unpinned = self._unpinned()
+        for pinned in [stream for stream in self._streams if stream.has_unwanted and stream not in unpinned]:
+            if self._can_reopen(pinned):  # frees the capacity of the removed watches
+                self._open(self._close([pinned]), pinned.detour)
+            else:
+                self._merge_later()
+        partial = [stream for stream in unpinned if stream.has_unwanted or stream.load() < 1]
         ready = [stream for stream in partial if self._can_reopen(stream)]
         if len(ready) < len(partial) and is_wasteful(partial):
             self._merge_later()
@@ -189,7 +208,8 @@ class Streams:
         """Without this move, a member that has restarted would stay without clients."""
         if self._transport.outage.last_error or not all(map(self._can_reopen, self._streams)):
             self._spread_later()
-        else:
+        elif self._unpinned() == self._streams:
+            self._detour = 0
             self._transport.members.spread()
             self._open(self._close(self._streams))
 
@@ -205,7 +225,7 @@ class Streams:
             watcher.detach()
         return watchers
 
-    def _open(self, watchers: list[Watcher]) -> None:
+    def _open(self, watchers: list[Watcher], detour: int | None = None) -> None:
         stream, total = None, 0
         for watcher in watchers:
             try:
@@ -215,7 +235,7 @@ class Streams:
                 self._remove(watcher, error)
                 continue
             if not stream or len(stream.live) == _MAX_WATCHES or total + size > _MAX_REQUEST_BYTES:
-                stream, total = _Stream(), 0
+                stream, total = _Stream(self._detour if detour is None else detour), 0
                 stream.task = self._runtime.spawn(self._read(stream))
                 self._streams.append(stream)
             stream.add(watcher, request, size)
@@ -229,6 +249,8 @@ class Streams:
         def on_ended(watch_id: str, error: HoldfastError, has_new_login: bool) -> bool:
             if watcher := stream.find(watch_id):
                 watcher.was_ended = True
+                if code_of(error) == "overloaded" or (stream.detour and is_transient(error)):
+                    self._skip_address(stream)
                 watcher.logins = watcher.logins + 1 if has_new_login and watcher.logins < _MAX_LOGINS else 0
                 self._remove(watcher, None if watcher.logins else error, has_ended=True)
                 if is_transient(error):
@@ -239,7 +261,7 @@ class Streams:
         try:
             await self._transport.stream("streams/watch", {"watches": stream.requests},
                                          _DISCOVERY_HEARTBEAT if is_discovery else _HEARTBEAT, on_event,
-                                         on_ended=on_ended, anonymous=is_discovery)
+                                         on_ended=on_ended, anonymous=is_discovery, detour=stream.detour)
         except Exception as error:
             self._fail(stream, _watch_error(error))
 
@@ -253,6 +275,8 @@ class Streams:
         for watcher in watchers:
             self._remove(watcher, copy.copy(error))
         if is_transient(error):
+            if stream.detour:
+                self._skip_address(stream)
             self._spread_later()
 
     def _dispatch(self, stream: _Stream, name: str, event: Json, size: int) -> None:

@@ -191,7 +191,7 @@ class Transport:
     async def stream(self, method: str, request: Json, heartbeat: float,
                      on_event: Callable[[str, Json, int], bool], *,
                      on_ended: Callable[[str, HoldfastError, bool], bool] | None = None,
-                     deadline: float = math.inf, anonymous: bool = False) -> None:
+                     deadline: float = math.inf, anonymous: bool = False, detour: int = 0) -> None:
         """Makes one attempt. Passes each event's name, data and size to `on_event`, until that returns True.
 
         `on_ended` receives the ID and the error of a watch that has ended, and whether a new token can help.
@@ -250,25 +250,25 @@ class Transport:
                 await connection.read_body(now() + 0.05)
 
         connected_by = self.deadline() + 2 * self.members.link_delay
-        await self._authenticated(exchange, min(deadline, connected_by), anonymous, Use.STREAM)
+        await self._authenticated(exchange, min(deadline, connected_by), anonymous, Use.STREAM, detour=detour)
 
     async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,
-                             anonymous: bool, use: Use, on_loan: Callable[[Loan], None] | None = None) -> T:
+                             anonymous: bool, use: Use, on_loan: Callable[[Loan], None] | None = None, detour: int = 0) -> T:
         refreshes = 0
         while True:
             token = "" if anonymous else await self.login.token(deadline)
             try:
-                return await self._on_member(exchange, token, deadline, use, on_loan)
+                return await self._on_member(exchange, token, deadline, use, on_loan, detour)
             except RejectedError as error:
                 refreshes += 1
                 if anonymous or refreshes > 2 or not self.login.refresh(token, error):
                     raise
 
     async def _on_member(self, exchange: Callable[[Loan, str], Awaitable[T]], token: str, deadline: float,
-                         use: Use, on_loan: Callable[[Loan], None] | None) -> T:
+                         use: Use, on_loan: Callable[[Loan], None] | None, detour: int) -> T:
         if now() >= deadline:
             raise unavailable("the call timed out before its request was sent")
-        loan = await self.members.borrow(use, deadline, on_loan)
+        loan = await self.members.borrow(use, deadline, on_loan, detour)
         try:
             result = await exchange(loan, token)
             self.members.succeeded(loan)

@@ -27,6 +27,7 @@ final class EventStream {
 
     private long heartbeatMillis;
     private Route route;
+    private int detour;
     private Deadline probation;
     private Deadline stable;
     /** The deadline of the first event, or null before the request is sent and after that event. */
@@ -39,6 +40,10 @@ final class EventStream {
         this.method = method;
         this.heartbeatMillis = heartbeatMillis;
         this.missesLeader = missesLeader;
+    }
+
+    void skipAddresses(int count) {
+        detour = count;
     }
 
     /** The first events confirm nothing, because leaderLost may be about to follow them. */
@@ -70,10 +75,10 @@ final class EventStream {
     /** Returns the data of the last event. The first deadline limits only the opening of the stream. */
     Json read(Json request, String token, Deadline opening, Deadline deadline, Handler handler)
             throws Failure, InterruptedException {
-        route = core.members().withCapacity(opening);
-        if (route.isOverloaded()) {
+        route = core.members().withCapacity(opening, detour);
+        if (route.isOverloaded() || detour > 0) {
             core.discovery().requestFirstList(route, opening);
-            route = core.members().withCapacity(opening);
+            route = core.members().withCapacity(opening, detour);
         }
         if (route.isOverloaded()) {
             throw Failure.temporary("all members are overloaded");

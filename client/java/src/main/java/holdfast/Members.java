@@ -71,7 +71,16 @@ final class Members {
 
     /** Like {@link #current}, but returns an overloaded route only if all routes are overloaded. */
     Route withCapacity(Deadline deadline) throws Failure, InterruptedException {
-        Route route = current(deadline);
+        return withCapacity(deadline, 0);
+    }
+
+    /** Prefers the address that is the given number of places after the current address. */
+    Route withCapacity(Deadline deadline, int detour) throws Failure, InterruptedException {
+        Route usual = current(deadline);
+        Route route = detour == 0 ? usual : monitor.get(() -> {
+            List<Route> cycle = hosts.values().stream().flatMap(host -> host.routes.stream()).toList();
+            return cycle.contains(usual) ? cycle.get((cycle.indexOf(usual) + detour) % cycle.size()) : usual;
+        });
         return route.isOverloaded() ? monitor.get(() -> best(other -> !other.isOverloaded())).orElse(route)
                 : route;
     }

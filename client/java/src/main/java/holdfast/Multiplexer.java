@@ -25,6 +25,7 @@ final class Multiplexer {
     private static final int MAX_REQUEST_BYTES = 512 << 10;
     /** Streams that are still opening cannot be absorbed, so further watches wait and form a larger batch. */
     private static final int MAX_OPENING_STREAMS = 4;
+    private static final int MAX_PINNED_STREAMS = 32;
     private static final long BATCH_MILLIS = 10;
     private static final long QUIET_MILLIS = 1000;
     private static final long QUIET_MILLIS_PER_WATCH = 10;
@@ -43,6 +44,8 @@ final class Multiplexer {
     private final Map<Feed, WatchStream> streamOf = new HashMap<>();
     private final Set<Feed> batch = new LinkedHashSet<>();
     private long minRebalanceMillis = 60_000;
+    /** New streams skip this many addresses, because members had no capacity for a watch. */
+    private int detour;
     private Retry retry;
     private Future<?> consolidation = CompletableFuture.completedFuture(null);
     private Future<?> rebalancing = CompletableFuture.completedFuture(null);
@@ -77,7 +80,7 @@ final class Multiplexer {
             batch.remove(feed);
             if (streamOf.containsKey(feed)) {
                 detach(feed);
-                postponeConsolidation();
+                noteChange(List.of(feed));
             }
         });
     }
@@ -95,6 +98,11 @@ final class Multiplexer {
             batch.clear();
             List.copyOf(streams).forEach(this::dissolve);
         });
+    }
+
+    /** Streams that fail together skip only one address. */
+    void skipAddress(int failedDetour) {
+        monitor.run(() -> detour += failedDetour == detour ? 1 : 0);
     }
 
     // Streams call the next three methods under the monitor.
@@ -123,8 +131,8 @@ final class Multiplexer {
     /** Bisects a rejected request, so that only the invalid watch fails. */
     void split(WatchStream stream) {
         List<Feed> feeds = dissolve(stream);
-        open(feeds.subList(0, feeds.size() / 2));
-        open(feeds.subList(feeds.size() / 2, feeds.size()));
+        open(feeds.subList(0, feeds.size() / 2), stream.detour());
+        open(feeds.subList(feeds.size() / 2, feeds.size()), stream.detour());
     }
 
     private Retry retryWithin(long millis) {
@@ -156,23 +164,32 @@ final class Multiplexer {
         batch.clear();
         // A watch that keeps failing must not interrupt the other watches with each retry.
         boolean absorbs = !feeds.stream().allMatch(Feed::wasEnded);
-        for (int i = streams.size() - 1; absorbs && i >= 0; i--) {
-            WatchStream stream = streams.get(i);
+        List<WatchStream> unpinned = unpinned();
+        for (int i = unpinned.size() - 1; absorbs && i >= 0; i--) {
+            WatchStream stream = unpinned.get(i);
             if (stream.size() <= Math.min(feeds.size(), MAX_WATCHES - feeds.size()) && stream.canReopen()) {
                 feeds.addAll(0, dissolve(stream)); // A member short of memory rejects the last watches.
             }
         }
-        open(feeds);
+        open(feeds, detour);
     }
 
-    private void open(List<Feed> feeds) {
+    /** A stream that was open during a shortage is not merged, because its watches could be rejected. */
+    private List<WatchStream> unpinned() {
+        List<WatchStream> result = new ArrayList<>(streams);
+        result.subList(0, Math.min(result.size(), MAX_PINNED_STREAMS))
+                .removeIf(stream -> stream.detour() != detour);
+        return result;
+    }
+
+    private void open(List<Feed> feeds, int skippedAddresses) {
         for (List<Feed> part : pack(feeds)) {
-            var stream = new WatchStream(core, monitor, part);
+            var stream = new WatchStream(core, monitor, part, skippedAddresses);
             streams.add(stream);
             part.forEach(feed -> streamOf.put(feed, stream));
             readers.execute(stream::run);
         }
-        postponeConsolidation();
+        noteChange(feeds);
     }
 
     private static List<List<Feed>> pack(List<Feed> feeds) {
@@ -203,6 +220,13 @@ final class Multiplexer {
         }
     }
 
+    /** Retries must not postpone the consolidation forever. */
+    private void noteChange(List<Feed> feeds) {
+        if (consolidation.isDone() || !feeds.stream().allMatch(Feed::wasEnded)) {
+            postponeConsolidation();
+        }
+    }
+
     private void postponeConsolidation() {
         consolidation.cancel(false);
         consolidation = schedule(QUIET_MILLIS + QUIET_MILLIS_PER_WATCH * streamOf.size(), this::consolidate);
@@ -220,20 +244,33 @@ final class Multiplexer {
     }
 
     private void consolidate() {
-        List<Feed> feeds = streams.stream().flatMap(stream -> stream.feeds().stream()).toList();
-        if (!needsRebalancing && streams.size() <= pack(feeds).size()
-                && streams.stream().noneMatch(WatchStream::hasRemovedFeeds)) {
+        List<WatchStream> unpinned = unpinned();
+        needsRebalancing &= unpinned.size() == streams.size();
+        streams.stream().filter(stream -> stream.hasRemovedFeeds() && !unpinned.contains(stream)).toList()
+                .forEach(this::releaseRemovedFeeds);
+        List<Feed> feeds = unpinned.stream().flatMap(stream -> stream.feeds().stream()).toList();
+        if (!needsRebalancing && unpinned.size() <= pack(feeds).size()
+                && unpinned.stream().noneMatch(WatchStream::hasRemovedFeeds)) {
             return;
-        } else if (core.outage().isSuspected() || !streams.stream().allMatch(WatchStream::canReopen)) {
+        } else if (core.outage().isSuspected() || !unpinned.stream().allMatch(WatchStream::canReopen)) {
             postponeConsolidation();
             return;
         }
         if (needsRebalancing) {
             needsRebalancing = false;
+            detour = 0;
             core.members().forgetFailures();
         }
         feeds.forEach(this::detach);
-        open(feeds);
+        open(feeds, detour);
+    }
+
+    private void releaseRemovedFeeds(WatchStream pinned) {
+        if (pinned.canReopen() && !core.outage().isSuspected()) {
+            open(dissolve(pinned), pinned.detour());
+        } else {
+            postponeConsolidation();
+        }
     }
 
     private Future<?> schedule(long millis, Runnable step) {

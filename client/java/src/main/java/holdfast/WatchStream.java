@@ -22,6 +22,7 @@ final class WatchStream {
     private final Multiplexer multiplexer;
     private final Monitor monitor;
     private final boolean onlyDiscovers;
+    private final int detour;
     private final EventStream events;
     private final Tasks.Worker reader = new Tasks.Worker();
     private final List<Json> watches = new ArrayList<>();
@@ -34,14 +35,16 @@ final class WatchStream {
     private Deadline nextConfirmation = Deadline.in(0);
     private String token = "";
 
-    WatchStream(Core core, Monitor monitor, List<Feed> feeds) {
+    WatchStream(Core core, Monitor monitor, List<Feed> feeds, int detour) {
         this.core = core;
+        this.detour = detour;
         this.monitor = monitor;
         multiplexer = core.multiplexer();
         onlyDiscovers = feeds.stream().allMatch(Feed::isDiscovery);
         long heartbeat = onlyDiscovers ? DISCOVERY_HEARTBEAT_MILLIS : HEARTBEAT_MILLIS;
         boolean missesLeader = feeds.stream().anyMatch(Feed::missesLeader);
         events = new EventStream(core, "streams/watch", heartbeat, missesLeader);
+        events.skipAddresses(detour);
         for (Feed feed : feeds) {
             String id = Integer.toString(watches.size());
             watches.add(feed.open(id));
@@ -61,6 +64,10 @@ final class WatchStream {
     /** Returns whether the member still serves a watch that has left the stream. */
     boolean hasRemovedFeeds() {
         return size() + ended < watches.size();
+    }
+
+    int detour() {
+        return detour;
     }
 
     /** Returns whether reopening would neither discard partial data nor add load during an outage. */
@@ -95,12 +102,15 @@ final class WatchStream {
             if (failure.isBadRequest() && watches.size() > 1) {
                 monitor.run(() -> multiplexer.split(this));
             } else {
-                fail(this::feeds, failure);
+                fail(this::feeds, failure, false);
             }
         }
     }
 
-    private void fail(Supplier<List<Feed>> feeds, Failure failure) {
+    private void fail(Supplier<List<Feed>> feeds, Failure failure, boolean isMemberFull) {
+        if (isMemberFull || detour > 0 && failure.kind() != Failure.Kind.REJECTED) {
+            multiplexer.skipAddress(detour);
+        }
         boolean hasNewCredentials = !onlyDiscovers && core.authenticator().recover(failure, token);
         monitor.run(() -> feeds.get().forEach(feed -> multiplexer.failed(feed, failure, hasNewCredentials)));
     }
@@ -112,7 +122,7 @@ final class WatchStream {
         } else if (!monitor.get(() -> recipients(id)).isEmpty()) {
             Failure failure = Failure.of(data.get("error"), 0);
             events.report(failure);
-            fail(() -> markEnded(id), failure);
+            fail(() -> markEnded(id), failure, failure.is("overloaded"));
         }
         Tasks.checkInterruption(); // The end of a stream without feeds is no failure of the member.
         return false;
