@@ -23,6 +23,27 @@ function setHidden(page, hidden) {
   }, hidden);
 }
 
+test("a watch that the member has no capacity for is retried less and less often", async (t) => {
+  const page = await openPage(t, single, "#/services");
+  await page.evaluate(() => {
+    const { fetch } = window;
+    const ended = 'event: ended\ndata: {"id":"members","error":{"code":"overloaded","message":"full"}}\n\n';
+    window.openings = [];
+    window.fetch = async (url, options) => {
+      const response = await fetch(url, options);
+      if (!String(url).endsWith("streams/watch")) return response;
+      window.openings.push(performance.now());
+      const start = (controller) => controller.enqueue(new TextEncoder().encode(ended));
+      return new Response(response.body.pipeThrough(new TransformStream({ start })), response);
+    };
+  });
+  await page.getByRole("link", { name: "Keys" }).click();
+  await eventually(async () => {
+    const openings = await page.evaluate(() => window.openings);
+    assert.ok(openings.at(-1) - openings.at(-2) > 1800);
+  });
+});
+
 test("a tab has one stream, which is closed while the tab is hidden", async (t) => {
   await put("first", single);
   const page = await openPage(t, single, "#/services");

@@ -8,6 +8,7 @@ import type { Int64, Schemas, StreamEvent, Watch, WatchEvent } from "./types";
 
 const reconnectMs = 500;
 const retryWatchMs = 1000;
+const longestShortagePauseMs = 30_000;
 const abandonAfterMs = 5000;
 const turn = { heartbeatMs: 100, longestMs: 1000, pauseMs: 600 };
 
@@ -34,6 +35,8 @@ let controller: AbortController | undefined;
 let reopenTimer: ReturnType<typeof setTimeout> | undefined;
 let clusterId: Int64 = 0;
 let hasFailed = false;
+/** Set while the member has no capacity for a watch. Retries get rarer, because each reopens all watches. */
+let shortage: { since: number; retryAt: number } | undefined;
 
 /** Adds a watch to the stream. Returns the function that removes it. */
 export function subscribe(watch: Watch, listener: (event: WatchEvent) => void): () => void {
@@ -59,7 +62,8 @@ export function startStream(): void {
   token.subscribe(startAfresh);
   setInterval(() => {
     const retrying = [...subscriptions.values()].some(({ state }) => state === "retrying");
-    if (retrying && connection.value.state === "live") reopen(0);
+    const isDue = shortage ? performance.now() >= shortage.retryAt : connection.value.state === "live";
+    if (isDue && (retrying || shortage)) reopen(0);
   }, retryWatchMs);
   monitorSilence();
   reopen(0);
@@ -95,9 +99,15 @@ async function run(): Promise<void> {
   };
   const openedAt = performance.now();
   let knowsMembers = false;
+  const shortSince = shortage?.since ?? openedAt;
+  shortage = undefined;
   abandonIfSilent();
   try {
     for await (const event of watchEvents(request, signal, onBytes)) {
+      if (event.event === "ended" && event.data.error.code === "overloaded") {
+        const pauseMs = Math.min(openedAt - shortSince, longestShortagePauseMs);
+        shortage = { since: shortSince, retryAt: openedAt + pauseMs };
+      }
       if (event.event === "cluster" && event.data.id === "members") {
         receiveMembers(event.data, knowsMembers);
         knowsMembers = true;
