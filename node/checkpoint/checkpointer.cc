@@ -140,7 +140,9 @@ void Checkpointer::begin() {
   pace_.begun(begun_);
   const bool frees_space = holds_compacted_history();
   if (is_cleaning_ && frees_space) store_.set_priority(CheckpointStore::Priority::kHigh);
-  const bool rests = machine_.applied() == checkpoint_index_ && !is_cleaning_ && !frees_space;
+  // A shutdown may leave a walk unfinished, and with it the cleanup.
+  const bool must_write = (is_cleaning_ || frees_space) && finished_.empty();
+  const bool rests = machine_.applied() == checkpoint_index_ && !must_write;
   const state::Machine::Walk walk = next_walk();
   const bool may_migrate = walk < state::Machine::Walk::kLast && !is_space_low();
   const bool migrates = machine_.migrate_values(
