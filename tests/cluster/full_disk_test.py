@@ -1,13 +1,17 @@
 """What goes on when disks are full, or files may grow no further, and what does not."""
+import itertools
 import resource
+import shutil
 import signal
 import subprocess
 import unittest
+from collections.abc import Iterable
 
 import background
 import bulk
 import small_disk
-from cluster import PATIENCE, STABLE_LEADER, Cluster, eventually
+from cluster import AT_NEWEST_LEVEL, PATIENCE, STABLE_LEADER, Cluster, eventually
+from large_values_test import checkpoint, damage_replaced_value, restart
 
 load_tests = background.load_tests
 
@@ -31,12 +35,14 @@ class SmallDisks(Cluster):
         super().close()
 
 
-class FullDisk(unittest.TestCase):
+class WithMounts(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         if not small_disk.take_own_mounts():
             raise unittest.SkipTest("this system does not let the test mount small disks")
 
+
+class FullDisk(WithMounts):
     def is_refused(self, cluster, key, value):
         """A put must either succeed, or be rejected for lack of space. Waiting for its timeout fails the test."""
         done = cluster.run("put", key, value, options=("--timeout", "10m"))
@@ -103,6 +109,111 @@ class FullDisk(unittest.TestCase):
 
     def test_three_members_free_and_read(self):
         self.check_life_goes_on(3)
+
+
+def put_all(cluster: Cluster, keys: Iterable[str], size: int, lease: int = 0) -> bool:
+    """Returns False when a write is rejected for lack of disk space."""
+    rest = iter(keys)
+    while batch := list(itertools.islice(rest, min(1000, 200_000 // size))):
+        puts = [{"put": {"key": key, "value": "v" * size, "lease": lease}} for key in batch]
+        status, response = bulk.post(cluster.endpoint("n1"), "config/transact", {"transaction": {"then": puts}})
+        if status != 200:
+            assert response["error"]["code"] == "disk_full", response
+            return False
+    return True
+
+
+def cache_keys(count: int) -> Iterable[str]:
+    return (f"cache/{number:07}" for number in range(count))
+
+
+def free_mebibytes(cluster: Cluster, name: str) -> int:
+    return shutil.disk_usage(cluster.dir / name).free >> 20
+
+
+class Cleanup(WithMounts):
+    """The runbook's remedy for a full disk: delete keys, and compact."""
+
+    def start(self, members: int = 1) -> Cluster:
+        cluster = self.enterContext(SmallDisks(members=members, options=("--checkpoint-interval", "1s", *STABLE_LEADER)))
+        cluster.await_log("n1", AT_NEWEST_LEVEL)
+        cluster.ok("put", "color", "blue")
+        return cluster
+
+    def fill_by_another_program(self, cluster: Cluster, free_bytes: int, lease: int = 0) -> None:
+        self.assertTrue(put_all(cluster, cache_keys(12_000), 600, lease))
+        checkpoint(cluster)
+        small_disk.fill(cluster.dir / "n1", 14 << 20, free_bytes)
+        cluster.await_log("n1", "event=space_low")
+
+    def check_recovery(self, cluster: Cluster, mebibytes: int) -> None:
+        eventually(lambda: all(free_mebibytes(cluster, name) >= mebibytes for name in cluster.names), "the space is free", 2 * PATIENCE)
+        eventually(lambda: cluster.run("put", "size", "large").status == 0, "writes resume")
+        restart(cluster, signal.SIGKILL)
+        entries = cluster.ok("get", "c", "--prefix", endpoints=cluster.endpoint("n1"))["entries"]
+        self.assertEqual([(entry["key"], entry["value"]) for entry in entries], [("color", "blue")])
+
+    def check_current_keys(self, members: int, size: int) -> None:
+        cluster = self.start(members)
+        self.assertFalse(put_all(cluster, cache_keys(1_000_000), size))
+        cluster.ok("del", "cache/", "--prefix")
+        cluster.ok("compact")
+        self.check_recovery(cluster, DISK_MEBIBYTES // 2)
+
+    def test_many_small_keys_have_filled_the_disk(self) -> None:
+        self.check_current_keys(1, 50)
+
+    def test_large_values_have_filled_all_disks(self) -> None:
+        self.check_current_keys(3, 20_000)
+
+    @background.case
+    def test_history_has_filled_the_disk_and_the_member_is_killed_after_each_step(self) -> None:
+        cluster = self.start()
+        self.assertTrue(put_all(cluster, cache_keys(12_000), 600))
+        self.assertFalse(put_all(cluster, itertools.cycle(("app/a", "app/b")), 100_000))
+        for words in (("del", "cache/", "--prefix"), ("compact",)):
+            cluster.ok(*words)
+            restart(cluster, signal.SIGKILL)
+        self.check_recovery(cluster, DISK_MEBIBYTES // 2)
+
+    @background.case
+    def test_another_program_has_taken_every_byte_and_a_backup_fails_quickly(self) -> None:
+        cluster = self.start()
+        self.fill_by_another_program(cluster, 0)
+        cluster.ok("del", "cache/", "--prefix")
+        for _ in range(3):  # more than a member makes at a time
+            self.assertIn(b"not enough disk space", cluster.run("snapshot", "save", cluster.dir / "backup").err)
+        cluster.ok("compact")
+        self.check_recovery(cluster, 6)
+        eventually(lambda: cluster.run("snapshot", "save", cluster.dir / "backup").status == 0, "a backup succeeds")
+
+    @background.case
+    def test_a_lease_with_many_keys_ends_while_one_of_three_disks_is_full(self) -> None:
+        cluster = self.start(3)
+        bulk.grant_leases(cluster.endpoint("n1"), [7])
+        self.fill_by_another_program(cluster, 2 << 20, lease=7)
+        cluster.ok("lease", "revoke", 7)
+        cluster.ok("compact")
+        cluster.await_log("n1", "event=space_back")
+        self.check_recovery(cluster, 6)
+
+
+class Repair(WithMounts):
+    @background.case
+    def test_a_damaged_member_keeps_working_until_a_second_checkpoint_fits(self) -> None:
+        with SmallDisks(options=STABLE_LEADER) as cluster:
+            cluster.await_log("n1", AT_NEWEST_LEVEL)
+            self.assertTrue(put_all(cluster, cache_keys(80), 100_000))
+            old = damage_replaced_value(cluster)
+            small_disk.fill(cluster.dir / "n1", 7 << 20, 10 << 20)
+            restart(cluster)
+            cluster.run("get", "color", "--revision", old, "--serializable", endpoints=cluster.endpoint("n1"))
+            cluster.await_log("n1", "event=repair_postponed")
+            cluster.ok("put", "color", "green")
+            self.assertEqual(cluster.ok("get", "color", endpoints=cluster.endpoint("n1"))["entries"][0]["value"], "green")
+            self.assertNotIn("event=repair_begun", cluster.log("n1"))
+            (cluster.dir / "n1" / "filler").unlink()
+            cluster.await_log("n1", "event=repair_finished")
 
 
 class FilesThatMayNotGrow(unittest.TestCase):

@@ -116,6 +116,21 @@ class LargeValues(unittest.TestCase):
             restart(cluster, signal.SIGKILL)
             self.assertEqual(cluster.ok("get", "size")["entries"][0]["value"], "large" * 2000)
 
+    def test_a_backup_and_a_restore_clear_a_damaged_page_of_replaced_values_on_a_single_node(self) -> None:
+        with Cluster(members=1) as cluster:
+            old = damage_replaced_value(cluster)
+            cluster.run("get", "color", "--revision", old)
+            cluster.await_log("n1", "event=storage_damaged")
+            cluster.ok("compact")
+            cluster.ok("snapshot", "save", cluster.dir / "backup")
+            cluster.kill("n1", signal.SIGTERM)
+            (cluster.dir / "n1").rename(cluster.dir / "damaged")
+            cluster.options += ["--restore", cluster.dir / "backup"]
+            restart(cluster)
+            self.assertEqual(cluster.ok("get", "color")["entries"][0]["value"], "blue")
+            cluster.kill("n1", signal.SIGTERM)
+            self.assertEqual(query(cluster.dir / "n1" / "state.db", "pragma integrity_check"), [("ok",)])
+
     def test_an_etcd_watch_of_damaged_history_ends_so_that_its_client_resumes_elsewhere(self):
         with Cluster() as cluster:
             old = damage_replaced_value(cluster)

@@ -128,6 +128,39 @@ TEST_CASE_METHOD(DamagedFollower,
   CHECK(exits == 0);
 }
 
+TEST_CASE_METHOD(DamagedFollower, "a damaged member asks for a repair only if a second checkpoint fits") {
+  checkpoints.size = 1000;
+  checkpoints.room = 999;
+  CHECK(answer(seconds(10), Step::kGranted) == 0);
+  CHECK(applies());
+  SECTION("space was freed") { checkpoints.room = 1000; }
+  SECTION("or if it cannot continue otherwise") { checkpoints.unwritable = true; }
+  CHECK(answer(seconds(3), Step::kGranted) == 1);
+}
+
+TEST_CASE_METHOD(DamagedFollower, "every failed transfer counts as an attempt and removes its file") {
+  enum class Fault { kTooLarge, kDiskFull, kSpaceLow, kSilentLeader };
+  const Fault fault = GENERATE(Fault::kTooLarge, Fault::kDiskFull, Fault::kSpaceLow, Fault::kSilentLeader);
+  checkpoints.room = fault == Fault::kTooLarge ? 8 : 9;
+  for (int attempt = 0; attempt < CheckpointRepair::kMaxFailures; ++attempt) {
+    REQUIRE(answer(seconds(40), Step::kGranted) == 1);
+    REQUIRE_FALSE(applies());
+    const raft::Snapshot snapshot{node.status().last, Term(1), with_leader().membership};
+    send(raft::InstallSnapshot{snapshot, "digest", 9, 0, Blob()});
+    send(raft::InstallSnapshot{snapshot, "digest", 9, 0, Blob("abc")});
+    CHECK(snapshots.received.empty() == (fault == Fault::kTooLarge));
+    snapshots.full = fault == Fault::kDiskFull;
+    if (fault == Fault::kSpaceLow) node.space_changed({raft::DiskSpace::kLow});
+    send(raft::InstallSnapshot{snapshot, "digest", 9, 3, Blob("def")});
+    answer(seconds(6), fault == Fault::kSilentLeader ? std::nullopt : std::optional(Step::kGranted));
+    CHECK(snapshots.received.empty());
+    CHECK(applies());
+    snapshots.full = false;
+    node.space_changed({});
+  }
+  CHECK(answer(seconds(60), Step::kGranted) == 0);
+}
+
 TEST_CASE("a member without a usable checkpoint exits only when no repair is in sight") {
   const bool lacks_state = GENERATE(false, true);
   DamagedFollower member(lacks_state);

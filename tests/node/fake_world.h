@@ -103,6 +103,16 @@ class FakeCheckpoints final : public CheckpointStore {
   bool is_damaged() const override { return damaged || unwritable; }
   bool is_unwritable() const override { return unwritable; }
   void drop_history(Revision first) override { dropped.push_back(first); }
+  std::uint64_t room_bytes() const override { return room; }
+  std::uint64_t size_bytes() const override { return size; }
+  bool is_stalled() const override { return stalled; }
+  void withdraw(Callback<void(std::vector<RowChange>)> done) override { withdrawn = std::move(done); }
+  void finish_withdrawal() {
+    stalled = false;
+    waiting.clear();
+    open_history.clear();
+    std::exchange(withdrawn, {})(std::exchange(open_rows, {}));
+  }
   void sync() {
     for (auto& [first, row] : std::exchange(open_history, {})) history[first] = std::move(row);
     for (auto& durable : std::exchange(waiting, {})) durable();
@@ -122,6 +132,10 @@ class FakeCheckpoints final : public CheckpointStore {
   int value_reads = 0;
   bool damaged = false;
   bool unwritable = false;
+  bool stalled = false;
+  std::uint64_t room = UINT64_MAX;
+  std::uint64_t size = 0;
+  Callback<void(std::vector<RowChange>)> withdrawn;
   std::map<ValueId, Blob> values;
   std::vector<RowChange> open_rows;
   std::map<Revision, HistoryRow> open_history;
@@ -161,6 +175,7 @@ class FakeSnapshots final : public SnapshotStore {
       done(received.size());
     });
   }
+  void discard() override { received.clear(); }
   void install(raft::Snapshot at, std::shared_ptr<CheckpointLoader> into,
                Callback<void(Result<void>)> done) override {
     installed = at;

@@ -1,3 +1,4 @@
+#include "node/history/past_reads.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
 
@@ -73,6 +74,51 @@ TEST_CASE_METHOD(Writing, "history that rows lack stays, and rows are brought up
   CHECK(node.machine().rows_pending() == 0);
   REQUIRE_FALSE(checkpoints.dropped.empty());
   CHECK(checkpoints.dropped.back() == Revision(kKeys + kChanged + 1));
+}
+
+TEST_CASE_METHOD(Writing, "pinned history is written, and an idle member removes it when the pin ends") {
+  for (int i = 0; i < 5; ++i) put();
+  const Revision end = node.machine().revision().next();
+  node.past_reads().index().pin(Revision(end.value() - 4));
+  propose(state::CompactHistory{end});
+  write_checkpoints();
+  CHECK(state::decode_history(checkpoints.history.rbegin()->second.changes).value().size() == 3);
+  CHECK(checkpoints.dropped.back() < end);
+  pass(node, PastIndex::kPinned);
+  CHECK(checkpoints.dropped.back() == end);
+}
+
+TEST_CASE_METHOD(Writing, "a checkpoint that does not fit gives way to a compaction") {
+  for (int i = 0; i < 300; ++i) propose(config::Put{"/k" + std::to_string(i), Blob("v"), {}, {}});
+  write_checkpoints();
+  checkpoints.open_rows.clear();
+  propose(config::Delete{config::KeyRange::prefix("/k"), {}});
+  const Revision deleted = node.machine().revision();
+  bool is_durable = false;
+  node.write_checkpoint([&is_durable] { is_durable = true; });
+  const auto is_withdrawn = [this] {
+    checkpoints.stalled = true;
+    pass(node, seconds(2));
+    if (!checkpoints.withdrawn) return false;
+    checkpoints.finish_withdrawal();
+    settle();
+    return true;
+  };
+  CHECK(is_withdrawn());
+  CHECK(checkpoints.open_rows.size() < 50);
+  CHECK_FALSE(is_withdrawn());  // the next attempt would be no smaller
+  propose(state::CompactHistory{deleted.next()});
+  CHECK(is_withdrawn());
+  CHECK(checkpoints.open_history.at(deleted).changes.size() < 400);
+  CHECK(checkpoints.dropped.empty());
+  CHECK_FALSE(is_durable);
+
+  checkpoints.sync();
+  settle();
+  CHECK(is_durable);
+  CHECK(checkpoints.dropped == Revisions{deleted});  // the rows still lack the deletion
+  write_checkpoints();
+  CHECK(checkpoints.dropped.back() == deleted.next());
 }
 
 TEST_CASE_METHOD(Writing, "a checkpoint that is asked for has all that is applied by then") {

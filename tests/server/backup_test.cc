@@ -45,17 +45,19 @@ void fill(state::ClusterOfOne& cluster) {
   cluster.register_instance("web", "web-1", lease);
 }
 
-/// The machine's checkpoint, whose rows of the configuration all lag.
+/// The machine's checkpoint, whose rows of the configuration all lag unless a walk has begun.
 void write_checkpoint(state::Machine& machine, const std::string& path) {
   storage::CheckpointDatabase checkpoint({path, "", nullptr}, state::table_descriptions(), "its data id");
-  machine.freeze();
+  while (machine.is_walking_config()) checkpoint.write(machine.take_config_rows(100), {});
+  machine.freeze(machine.first_watchable());
   for (auto rows = machine.take_rows(100); !rows.empty(); rows = machine.take_rows(100))
     checkpoint.write(rows, {});
   for (auto packs = machine.take_history(9); !packs.empty(); packs = machine.take_history(9)) {
     std::vector<node::HistoryPack> rows;
     for (const state::HistoryPack& pack : packs) {
-      rows.push_back({pack.first, pack.last, [&pack] { return state::encode_history(pack.changes); },
-                      pack.values, pack.replaced});
+      rows.push_back({pack.first, pack.last,
+                      [&pack] { return state::encode_history(pack.changes, pack.range_ends); }, pack.values,
+                      pack.replaced});
     }
     checkpoint.write({}, rows);
   }
@@ -131,6 +133,30 @@ TEST_CASE("a backup says what is in it, and is one plain file") {
   // No write-ahead log is left beside it.
   const auto files = std::filesystem::directory_iterator(made.scratch.path());
   CHECK(std::distance(begin(files), end(files)) == 1);
+}
+
+TEST_CASE("a backup omits the keys of a compacted delete whose rows are still in the checkpoint") {
+  const Scratch scratch;
+  const std::string copy = (scratch.path() / "copy.db").string();
+  state::ClusterOfOne cluster;
+  cluster.apply(state::RaiseFeatureLevel{state::level::kDeletedRanges});
+  for (int i = 0; i < 2500; ++i) cluster.put("cache/" + std::to_string(i), std::string(600, 'v'));
+  cluster.put("color", "blue");
+  cluster.machine.walk_config(state::Machine::Walk::kAll);
+  write_checkpoint(cluster.machine, copy);
+  cluster.put("cache/5-lagging", "v");
+  write_checkpoint(cluster.machine, copy);
+  cluster.apply(config::Delete{config::KeyRange::prefix("cache/"), {}});
+  cluster.apply(state::CompactHistory{cluster.machine.revision().next()});
+  write_checkpoint(cluster.machine, copy);
+  cluster.put("cache/7", "again");
+  write_checkpoint(cluster.machine, copy);
+
+  const std::string backup = (scratch.path() / "backup").string();
+  REQUIRE(write_backup({copy, "", nullptr}, {backup, "", nullptr}, go_on));
+  const auto restored = start(options_of(scratch, backup));
+  REQUIRE(restored);
+  CHECK(restored->beginning.machine->config().all() == cluster.machine.config().all());
 }
 
 TEST_CASE("a file that is not a whole backup is refused with what is wrong") {

@@ -132,7 +132,14 @@ ValueReader values_of(const StoredCheckpoint& checkpoint) {
 void change_row(StoredCheckpoint& checkpoint, RowChange change) {
   if (change.value.id != 0) add_value(checkpoint, change.value);
   std::string key = key_of(change);
-  if (change.removed) {
+  if (change.removed && change.cells.size() > state::table_descriptions()[change.table].key_columns) {
+    const config::KeyRange range{std::get<std::string>(change.cells[0]),
+                                 std::get<std::string>(change.cells[1])};
+    std::erase_if(checkpoint.rows, [&](const auto& row) {
+      const auto& [table, cells] = row.second;
+      return table == change.table && range.contains(std::get<std::string>(cells[0]));
+    });
+  } else if (change.removed) {
     checkpoint.rows.erase(key);
   } else {
     checkpoint.rows.insert_or_assign(std::move(key), std::pair(change.table, std::move(change.cells)));

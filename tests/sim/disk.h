@@ -85,6 +85,10 @@ class Disk {
                             Callback<void(std::vector<node::HistoryRow>)> result) = 0;
   virtual void visit_history(Revision from, node::CheckpointStore::Visit visit, Callback<void()> done) = 0;
   virtual void drop_history(Revision first) = 0;
+  virtual std::uint64_t room_bytes() const { return UINT64_MAX; }
+  virtual void set_checkpoint_priority(node::CheckpointStore::Priority /*priority*/) {}
+  virtual bool is_checkpoint_stalled() const { return false; }
+  virtual void withdraw_checkpoint(Callback<void(std::vector<RowChange>)> /*withdrawn*/) {}
 
   // As node::SnapshotStore.
   virtual void make_snapshot(Callback<void(Result<node::SnapshotFile>)> done) = 0;
@@ -94,6 +98,7 @@ class Disk {
   virtual void begin_file(node::SnapshotFile file, Callback<void(Result<std::uint64_t>)> next_offset) = 0;
   virtual void write_file(std::uint64_t offset, Blob bytes,
                           Callback<void(Result<std::uint64_t>)> next_offset) = 0;
+  virtual void discard_file() = 0;
   virtual void install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                        Callback<void(Result<void>)> done) = 0;
 
@@ -112,6 +117,9 @@ class Disk {
   virtual bool flip_bit() = 0;
   /// Every sync takes this long from now on. Zero: as usual.
   virtual void set_sync_time(Duration /*time*/) {}
+  /// Writing a received snapshot fails beyond this size, although the disk reports enough space.
+  virtual void limit_received_bytes(std::uint64_t /*bytes*/) {}
+  virtual std::uint64_t received_bytes() const { return 0; }
   /// The damage stays until another member's checkpoint replaces this one.
   virtual void set_checkpoint_damage(Damage /*damage*/) {}
   virtual Damage checkpoint_damage() const { return Damage::kNone; }

@@ -95,6 +95,26 @@ void World::damage_checkpoint(Member& leader, Member& follower) {
   other.start();
   if (!run_until(std::chrono::seconds(20), [&] { return !is_damaged(&other) && other.serves(); }))
     verdict_.fail(Invariant::kProgress, "a checkpoint with damaged rows is not repaired" + standing());
+  fail_repairs(other);
+}
+
+/// A repair never leaves a member worse off.
+void World::fail_repairs(Member& member) {
+  member.crash();
+  member.start();
+  run_for(std::chrono::seconds(3));
+  Disk& disk = member.disk();
+  disk.limit_received_bytes(100);
+  disk.set_checkpoint_damage(Damage::kHistory);
+  run_for(std::chrono::seconds(4));
+  const Index committed = oracle_.committed();
+  const auto works = [&] {
+    return member.node()->machine().applied() >= committed && disk.received_bytes() == 0;
+  };
+  if (!run_until(std::chrono::seconds(3), works))
+    verdict_.fail(Invariant::kProgress, "a failed repair stops its member or leaves a file" + standing());
+  disk.limit_received_bytes(UINT64_MAX);
+  disk.set_checkpoint_damage(Damage::kNone);
 }
 
 }  // namespace holdfast::sim

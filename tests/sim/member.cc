@@ -122,6 +122,12 @@ class Member::Process final : public node::Loop,
     });
   }
   void drop_history(Revision first) override { member_.disk_->drop_history(first); }
+  std::uint64_t room_bytes() const override { return member_.disk_->room_bytes(); }
+  void set_priority(Priority priority) override { member_.disk_->set_checkpoint_priority(priority); }
+  bool is_stalled() const override { return member_.disk_->is_checkpoint_stalled(); }
+  void withdraw(Callback<void(std::vector<RowChange>)> withdrawn) override {
+    member_.disk_->withdraw_checkpoint(in_process(std::move(withdrawn)));
+  }
   bool is_damaged() const override { return member_.disk_->checkpoint_damage() != Damage::kNone; }
   bool is_unwritable() const override { return member_.disk_->is_checkpoint_unwritable(); }
 
@@ -140,6 +146,7 @@ class Member::Process final : public node::Loop,
   void write(std::uint64_t offset, Blob bytes, Callback<void(Result<std::uint64_t>)> next_offset) override {
     member_.disk_->write_file(offset, std::move(bytes), in_process(std::move(next_offset)));
   }
+  void discard() override { member_.disk_->discard_file(); }
   void install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                Callback<void(Result<void>)> done) override {
     member_.disk_->install(std::move(at), std::move(into),

@@ -239,8 +239,13 @@ void ModelDisk::write_file(std::uint64_t offset, Blob bytes,
   file_free_ = std::max(file_free_, schedule_.now() + delay());
   schedule_.at(file_free_, power_->guard([this, offset, bytes, done = std::move(next_offset)]() mutable {
     if (offset == received_.size()) received_ += bytes.view();
+    if (received_.size() > max_received_bytes_) return done(fail(Errc::kStorage, "the disk is full"));
     done(received_.size());
   }));
+}
+
+void ModelDisk::discard_file() {
+  schedule_.at(std::max(file_free_, schedule_.now()), power_->guard([this] { received_.clear(); }));
 }
 
 Result<StoredCheckpoint> ModelDisk::load_file(const raft::Snapshot& at, node::CheckpointLoader& into) {

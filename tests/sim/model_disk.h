@@ -47,6 +47,7 @@ class ModelDisk final : public Disk {
   void begin_file(node::SnapshotFile file, Callback<void(Result<std::uint64_t>)> next_offset) override;
   void write_file(std::uint64_t offset, Blob bytes,
                   Callback<void(Result<std::uint64_t>)> next_offset) override;
+  void discard_file() override;
   void install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                Callback<void(Result<void>)> done) override;
 
@@ -57,6 +58,8 @@ class ModelDisk final : public Disk {
   void empty() override;
   bool flip_bit() override { return false; }
   void set_sync_time(Duration time) override { pace_.set_sync_time(time); }
+  void limit_received_bytes(std::uint64_t bytes) override { max_received_bytes_ = bytes; }
+  std::uint64_t received_bytes() const override { return received_.size(); }
   void set_checkpoint_damage(Damage damage) override { damage_ = damage; }
   Damage checkpoint_damage() const override { return is_unwritable_ ? Damage::kRows : damage_; }
   bool is_checkpoint_unwritable() const override { return is_unwritable_; }
@@ -130,6 +133,7 @@ class ModelDisk final : public Disk {
   Index keep_from_{UINT64_MAX};
   std::map<Index, raft::Entry> kept_;  // compacted entries
   std::optional<StoredLog> before_last_commit_;
+  std::uint64_t max_received_bytes_ = UINT64_MAX;
   Damage damage_ = Damage::kNone;
   bool is_unwritable_ = false;  // for this process
   std::deque<LogWrite> log_writes_;

@@ -43,6 +43,14 @@ class SqliteDisk final : public Disk {
                     Callback<void(std::vector<node::HistoryRow>)> result) override;
   void visit_history(Revision from, node::CheckpointStore::Visit visit, Callback<void()> done) override;
   void drop_history(Revision first) override;
+  std::uint64_t room_bytes() const override { return stores_.checkpoint->room_bytes(); }
+  void set_checkpoint_priority(node::CheckpointStore::Priority priority) override {
+    stores_.checkpoint->set_priority(priority);
+  }
+  bool is_checkpoint_stalled() const override { return stores_.checkpoint->is_stalled(); }
+  void withdraw_checkpoint(Callback<void(std::vector<RowChange>)> withdrawn) override {
+    stores_.checkpoint->withdraw(std::move(withdrawn));
+  }
   void make_snapshot(Callback<void(Result<node::SnapshotFile>)> done) override;
   void read_snapshot(Index index, std::uint64_t offset, std::size_t most_bytes,
                      Callback<void(Result<Blob>)> done) override;
@@ -50,6 +58,7 @@ class SqliteDisk final : public Disk {
   void begin_file(node::SnapshotFile file, Callback<void(Result<std::uint64_t>)> next_offset) override;
   void write_file(std::uint64_t offset, Blob bytes,
                   Callback<void(Result<std::uint64_t>)> next_offset) override;
+  void discard_file() override { stores_.snapshots->discard(); }
   void install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                Callback<void(Result<void>)> done) override;
 

@@ -150,6 +150,7 @@ class World {
   void hang_disk(Member& member);
   void skew_clock(Member& leader);
   void damage_checkpoint(Member& leader, Member& follower);
+  void fail_repairs(Member& member);
 
   /// Runs until `done` or the time is over. Returns: done().
   bool run_until(Duration most, const std::function<bool()>& done);

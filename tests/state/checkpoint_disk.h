@@ -53,7 +53,7 @@ struct CheckpointDisk {
     }
     for (const HistoryPack& pack : packs) {
       if (pack.last < machine.history_wanted()) continue;
-      REQUIRE(machine.load_history(encode_history(pack.changes)));
+      REQUIRE(machine.load_history(encode_history(pack.changes, pack.range_ends)));
     }
     REQUIRE(machine.finish_loading(reader()));
   }

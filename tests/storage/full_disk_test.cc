@@ -343,18 +343,10 @@ TEST_CASE(
 TEST_CASE("a checkpoint that fits only into the write-ahead log leaves the remaining space to the log") {
   CheckpointByHand store(80 * kMiB, 2 * kMiB);
   FaultyDisk& disk = store.here.disk;
-  SECTION("the disk is too small for both copies") {
-    disk.set_capacity(disk.used_bytes() + 8 * kMiB);
-    store.write({put("a", std::string(5 * kMiB, 'a'))}, 0, 0);
-    store.work();
-    CHECK(disk.free_bytes() > 2 * kMiB);
-  }
-  SECTION("another process fills the disk, and the log releases the reserve") {
-    store.write({put("a", std::string(3 * kMiB, 'a'))}, 0, 0);
-    store.work();
-    disk.take_what_is_free();
-    REQUIRE(store.here.space->give_up_reserve());
-  }
+  store.write({put("a", std::string(3 * kMiB, 'a'))}, 0, 0);
+  store.work();
+  disk.take_what_is_free();
+  REQUIRE(store.here.space->give_up_reserve());
   REQUIRE(store.durable == 1);
   const std::uint64_t free_bytes = disk.free_bytes();
   for (int look = 0; look < 2 * kLooksUntilQuiet; ++look) store.work();
@@ -379,10 +371,51 @@ TEST_CASE("a checkpoint that fits only into the write-ahead log leaves the remai
   CHECK(store.history().size() == 5);
 }
 
+TEST_CASE("a checkpoint that does not fit twice is not committed, and a smaller one can take its place") {
+  CheckpointByHand store(80 * kMiB);
+  FaultyDisk& disk = store.here.disk;
+  disk.set_capacity(disk.used_bytes() + 8 * kMiB);
+  store.write({put("a", "1")}, 1, 5 * kMiB);
+  store.work();
+  CHECK(store.checkpoints->is_stalled());
+  CHECK(store.wal_bytes() == 0);
+
+  std::vector<std::size_t> withdrawn;
+  const auto withdraw = [&] {
+    store.checkpoints->withdraw(
+        [&](const std::vector<RowChange>& rows) { withdrawn.push_back(rows.size()); });
+    store.work();
+  };
+  withdraw();
+  CHECK(store.durable == 0);
+  store.revision = 0;
+  store.write({put("a", "1")}, 1, 100);
+  withdraw();  // too late
+  CHECK(withdrawn == std::vector<std::size_t>{1});
+  CHECK(store.durable == 2);
+  store.restart();
+  CHECK(store.history().at(0).changes.size() == 100);
+}
+
+TEST_CASE("the priority of a checkpoint decides how much of the log's space it may use") {
+  using Priority = node::CheckpointStore::Priority;
+  const Priority priority = GENERATE(Priority::kLow, Priority::kNormal, Priority::kHigh);
+  const std::uint64_t free_bytes = GENERATE(0U, 400'000U);
+  CheckpointByHand store(80 * kMiB, 2 * kMiB);
+  store.rest();
+  store.here.disk.set_capacity(store.here.disk.used_bytes() + free_bytes);
+  store.checkpoints->set_priority(priority);
+  store.write({}, 1, 50'000);
+  store.work();
+  store.here.space->look();
+  store.work();
+  CHECK((store.durable == 1) == (priority >= (free_bytes > 0 ? Priority::kNormal : Priority::kHigh)));
+}
+
 TEST_CASE("a checkpoint that barely fits twice returns the space of its write-ahead log immediately") {
   CheckpointByHand store(80 * kMiB);
   FaultyDisk& disk = store.here.disk;
-  disk.set_capacity(disk.used_bytes() + 10 * kMiB + kMiB / 4);
+  disk.set_capacity(disk.used_bytes() + 11 * kMiB);
   store.write({put("a", std::string(5 * kMiB, 'a'))}, 0, 0);
   store.work();
   REQUIRE(store.file_bytes() > 5 * kMiB);
