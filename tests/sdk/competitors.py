@@ -21,14 +21,16 @@ WAIT_MS = 1000  # The limit of a request of the kind "limited".
 
 
 class SdkClient:
-    def __init__(self, name: str, driver: Driver, endpoints: list[str]) -> None:
+    ttl_ms, registration_ttl_ms = TTL_MS, REGISTRATION_TTL_MS
+
+    def __init__(self, name: str, driver: Driver, **connect_options: object) -> None:
         self.name, self.driver, self.log = name, driver, driver.log
-        driver.call("connect", endpoints=endpoints, discovery=False, timeout_ms=TIMEOUT_MS)
+        driver.call("connect", **connect_options)
         self.registration = 0
 
     def register(self) -> bool:
         self.registration = self.driver.send("register", service=SERVICE, instance=self.name, address="127.0.0.1", port=8081,
-                                             ttl_ms=REGISTRATION_TTL_MS)
+                                             ttl_ms=self.registration_ttl_ms)
         return self.driver.outcome(self.registration) == "ok"
 
     def report(self, health: str) -> bool:
@@ -41,8 +43,8 @@ class SdkClient:
         if outer:
             options["inside"] = outer.handle
         if lock == ELECTION:
-            return SdkRequest(self.driver, self.driver.send("campaign", name=lock, ttl_ms=TTL_MS, value=self.name, **options))
-        return SdkRequest(self.driver, self.driver.send("lock", name=lock, ttl_ms=TTL_MS, **options))
+            return SdkRequest(self.driver, self.driver.send("campaign", name=lock, ttl_ms=self.ttl_ms, value=self.name, **options))
+        return SdkRequest(self.driver, self.driver.send("lock", name=lock, ttl_ms=self.ttl_ms, **options))
 
 
 class SdkRequest:

@@ -16,7 +16,7 @@ import history
 import sdks
 from bad_link import MAX_DELAY, BadLink
 from cluster import FIXED_LEADER, eventually
-from competitors import ELECTION, SERVICE, CommandClient, CommandRequest, SdkClient, SdkRequest
+from competitors import ELECTION, SERVICE, TIMEOUT_MS, CommandClient, CommandRequest, SdkClient, SdkRequest
 from driver import Driver
 from history import Acquisition, Claim, History, Instance, Report, Sample, Terms
 from members import LIMIT, Members
@@ -84,11 +84,14 @@ class Round:
         with contextlib.suppress(AssertionError):
             eventually(is_final, "the state is final", LIMIT)
 
-    def sample(self) -> Sample:
-        began = time.monotonic()
+    def read_state(self) -> tuple[dict[str, list[Claim]], dict[str, Instance]]:
         claims = {lock["lock"]: [Claim(one["lease"], int(one.get("token", 0))) for one in lock["holders"] + lock["queue"]]
                   for lock in self.cluster.call("locks/show")["locks"]}
-        instances = {name: Instance(one["lease"], one["health"]) for name, one in self.cluster.instances(SERVICE).items()}
+        return claims, {name: Instance(one["lease"], one["health"]) for name, one in self.cluster.instances(SERVICE).items()}
+
+    def sample(self) -> Sample:
+        began = time.monotonic()
+        claims, instances = self.read_state()
         sample = Sample(began, time.monotonic(), claims, instances)
         self.history.samples.append(sample)
         return sample
@@ -100,10 +103,14 @@ class Round:
     def report_health(self, client: Client) -> None:
         choices = random.Random(f"{self.seed} {client.name} health")
         while not self.has_healed.wait(choices.uniform(0, 1)):
-            report = Report(client.name, choices.choice(["passing", "warning", "critical"]), time.monotonic())
-            self.history.reports.append(report)
-            if client.report(report.health):
-                report.confirmed = time.monotonic()
+            self.report(client, choices)
+
+    def report(self, client: Client, choices: random.Random) -> bool:
+        report = Report(client.name, choices.choice(["passing", "warning", "critical"]), time.monotonic())
+        self.history.reports.append(report)
+        if is_confirmed := client.report(report.health):
+            report.confirmed = time.monotonic()
+        return is_confirmed
 
     def compete(self, client: Client, lock: str) -> None:
         choices = random.Random(f"{self.seed} {client.name} {lock}")
@@ -113,7 +120,7 @@ class Round:
         while not self.has_healed.wait(choices.uniform(0, 1.5)):
             kind, = choices.choices(["unlimited", "limited", "try"], [1, 0, 0] if lock == ELECTION else [4, 1, 1])
             patience = 2 * choices.random() ** 3 if choices.random() < 0.25 else None
-            is_long = choices.random() < LOCKS[lock]
+            is_long = choices.random() < LOCKS.get(lock, 0)
             hold = choices.uniform(1, 3) * MAX_DELAY if is_long else choices.uniform(0, 0.1)
             self.acquire(client, new_record(kind, run=str(time.monotonic() // RUN_SECONDS)), patience, hold)
         # A request can still fail on a connection from the time of the faults.
@@ -166,7 +173,7 @@ class Competition(unittest.TestCase):
             else:
                 driver = Driver(commands[name], environment | sdks.VARIABLES)
                 self.stack.callback(driver.stop)
-                client = SdkClient(name, driver, link.endpoints)
+                client = SdkClient(name, driver, endpoints=link.endpoints, discovery=False, timeout_ms=TIMEOUT_MS)
             eventually(client.register, f"{name} registers", LIMIT)
             self.links[client] = link
         eventually(lambda: self.cluster.instances(SERVICE).keys() == set(CLIENTS), "all clients are registered", LIMIT)

@@ -375,7 +375,7 @@ def shell_lint(root):
 
 
 def go_benchmarks(root):
-    return sorted(path.relative_to(root).as_posix() for path in (root / "bench").rglob("*.go"))
+    return sorted(path.relative_to(root).as_posix() for folder in ("bench", "tests/routine") for path in (root / folder).rglob("*.go"))
 
 
 def go_benchmarks_vet(root):
