@@ -37,12 +37,13 @@ class DemandEstimator {
   // --- Keys
 
   MemoryDemand operator()(const config::Put& put) const {
-    return put_demand(tables_.config.find(put.key), put.key, put.value.size(), bool(put.lease));
+    return put_demand(replaced(put.key), put.key, put.value.size(), bool(put.lease));
   }
 
   MemoryDemand operator()(const state::PutStep& put) const {
     const config::KeyValue* const old = tables_.config.find(put.key);
-    return put_demand(old, put.key, put.keep_value && old != nullptr ? old->value().size() : put.value.size(),
+    return put_demand(credits_.contains(put.key) ? nullptr : old, put.key,
+                      put.keep_value && old != nullptr ? old->value().size() : put.value.size(),
                       bool(put.keep_lease && old != nullptr ? old->lease() : put.lease));
   }
 
@@ -60,12 +61,12 @@ class DemandEstimator {
     MemoryDemand sum;
     for (const state::KeyEdit& edit : request.edits) {
       if (!edit.is_put()) continue;
+      const bool is_release = edit.verb == state::KeyEdit::Verb::kUnlock;
       MemoryDemand put =
-          put_demand(tables_.config.find(edit.key), edit.key, edit.value.size(), false,
-                     edit.verb == state::KeyEdit::Verb::kLock || edit.verb == state::KeyEdit::Verb::kUnlock);
+          put_demand(is_release ? tables_.config.find(edit.key) : replaced(edit.key), edit.key,
+                     edit.value.size(), false, is_release || edit.verb == state::KeyEdit::Verb::kLock);
       // Releasing a key also overwrites its value. Only a larger value can be rejected.
-      if (edit.verb == state::KeyEdit::Verb::kUnlock && put.priority == MemoryPriority::kUpkeep)
-        put.priority = MemoryPriority::kEssential;
+      if (is_release && put.priority == MemoryPriority::kUpkeep) put.priority = MemoryPriority::kEssential;
       sum = combined(sum, put);
     }
     return sum;
@@ -280,9 +281,13 @@ class DemandEstimator {
     return {MemoryPriority::kClaim, bytes};
   }
 
+  /// Returns: null if the key is missing, or if an undecided command was credited with its memory.
+  const config::KeyValue* replaced(std::string_view key) const {
+    return credits_.contains(key) ? nullptr : tables_.config.find(key);
+  }
+
   MemoryDemand put_demand(const config::KeyValue* old, std::string_view key, std::size_t value_bytes,
                           bool has_lease, bool is_lock = false) const {
-    if (!is_lock && credits_.contains(key)) old = nullptr;
     const std::size_t key_bytes = key.size();
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
     const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease, tables_);

@@ -269,6 +269,14 @@ void Transact::start(Loop& loop, node::Node& node, Proposer& proposer, Duration 
                                });
 }
 
+/// The verdict reveals which keys exist and how large they are, so the written keys must also be readable.
+void DryRunTransaction::add_uses(Uses& uses) const {
+  write.add_uses(uses);
+  for (const Use& use : std::vector(uses.found)) {
+    if (use.how == How::kWrite && use.what == What::kKeys) uses.keys(How::kRead, use.range);
+  }
+}
+
 void DryRunTransaction::start(node::Node& node, Pending pending) const {
   if (auto valid = check_reads(write); !valid) return pending.end(fail(std::move(valid.error())));
   pending.schedule_response(kCostOfPage, [this, &node](Pending& scheduled) -> Result<Answer> {

@@ -61,7 +61,7 @@ struct DryRunTransaction {
 
   using Declaration = Declare<"dry_run", node::DryRun, level::kFirst, Limits::kRequestSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
-  void add_uses(Uses& uses) const { write.add_uses(uses); }
+  void add_uses(Uses& uses) const;
   AuditCategory audit_category() const { return AuditCategory::kRead; }
   std::size_t content_bytes() const { return write.content_bytes(); }
   Result<void> check_operations(std::size_t limit) const { return write.check_operations(limit); }

@@ -66,6 +66,14 @@ TEST_CASE_METHOD(AboveQuota, "a key is credited once among pending commands") {
   CHECK(used() == before);
 }
 
+TEST_CASE_METHOD(Leader, "acquiring a Consul key that a pending rename deletes counts as a new key") {
+  REQUIRE(propose(put_of("a")));
+  fill_with_keys();
+  std::optional<state::Reply> renamed;
+  begin(renaming("a", "b"), renamed);
+  CHECK(is_rejected(state::EditKeys{{{state::KeyEdit::Verb::kLock, "a", Blob("v"), 0, {}, lease}}}));
+}
+
 TEST_CASE_METHOD(Leader, "at full memory, renames pass until the rows of deleted keys need compaction") {
   REQUIRE(propose(put_of("n/1000")));
   fill_with_keys();

@@ -52,7 +52,7 @@ hash_keys: administer cluster;
 set_rule: administer keys a..b;
 remove_rule: administer keys a..b;
 list_rules: login;
-dry_run: write keys k;
+dry_run: write keys k; read keys k;
 grant_lease: login;
 revoke_lease: write leases 11;
 keep_alive: write renewal 1; write renewal 2;
