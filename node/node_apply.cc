@@ -26,7 +26,10 @@ constexpr std::size_t kManyEvents = 256;
 
 Duration Node::Impl::time_to_apply(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommand || halted_) return Duration(0);
-  const Duration time = kTimePerRemoval * state::count_removals(entry.payload, *machine_);
+  const std::size_t removals = state::count_removals(entry.payload, *machine_);
+  if (removals >= kManyEvents && options_.prepare_removal)
+    driver_.delay_next(options_.prepare_removal(removals));
+  const Duration time = kTimePerRemoval * removals;
   if (time < options_.raft.election_timeout / 4) return Duration(0);
   duties_.long_work_begins(now());
   return time;

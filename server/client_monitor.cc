@@ -10,10 +10,13 @@ namespace {
 
 constexpr std::chrono::seconds kAccountUpdateInterval{1};
 constexpr std::chrono::seconds kClosedLogInterval{10};
+// Enough for the checkpoint that frees the memory of a removal.
+constexpr std::chrono::seconds kRemovalTime{5};
 
 }  // namespace
 
 void ClientMonitor::check(Instant now) {
+  if (now >= removal_end_) removals_ = 0;
   divide_pool();
   if (context_.overload.excess_connections() > 0) make_room(now);
   if (now >= next_update_) {
@@ -25,11 +28,22 @@ void ClientMonitor::check(Instant now) {
   context_.accounts.advance(now);
 }
 
+bool ClientMonitor::reserve_for_removal(std::size_t removals, Instant now) {
+  if (removals < removals_) return false;
+  removals_ = removals;
+  removal_end_ = now + kRemovalTime;
+  divide_pool();
+  const auto is_exceeded = [](const rpc::BufferUse& use) { return use.used_bytes > use.limit_bytes; };
+  return connections_.size() > count_.capacity() || std::ranges::any_of(buffers_.use(), is_exceeded);
+}
+
+MemoryInUse ClientMonitor::memory_in_use() const {
+  return {state::full_memory_bytes(context_.node.machine().tables()), removals_, connections_.size(),
+          connections_.memory_bytes(), context_.watch_budget.used_bytes()};
+}
+
 void ClientMonitor::divide_pool() {
-  const state::Tables& tables = context_.node.machine().tables();
-  const ClientLimits current = client_limits(
-      plan_, {state::memory_use(tables).total(), state::full_memory_bytes(tables), connections_.size(),
-              connections_.memory_bytes(), context_.watch_budget.used_bytes()});
+  const ClientLimits current = client_limits(plan_, memory_in_use());
   count_.set_capacity(current.connections);
   context_.overload.set_connection_limit(current.connections);
   context_.watch_budget.set_limit(current.watch_bytes);

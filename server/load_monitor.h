@@ -28,6 +28,8 @@ class LoadMonitor {
         accounts_(accounts) {}
 
   void start() { sample(); }
+  /// See node::Options::prepare_removal.
+  Duration prepare_removal(std::size_t removals);
 
  private:
   void sample();

@@ -31,18 +31,17 @@ constexpr Portion kResponsePortion{8, 2 * limits::kMaxAnswerFrameBytes, 512 * kM
 
 // The largest JSON request is three times as long as the largest message.
 constexpr std::size_t kMinRequestFrames = 4;
+constexpr std::uint64_t kBytesPerRemoval = 750;
 constexpr std::size_t kGuaranteeDivisor = 4;
 // A smaller pool would not even hold the guaranteed parts of the budgets.
 constexpr std::uint64_t kMinPoolBytes = 64 * kMiB;
 
 std::uint64_t left_after(std::uint64_t bytes, std::uint64_t taken) { return bytes - std::min(bytes, taken); }
 
-/// Deleting everything and installing a snapshot both need a second copy of the state. Writes wait meanwhile,
-/// so the copy and the backlog share their memory.
+/// A removal fills the backlog, but cannot be limited to it.
 std::uint64_t pool_bytes(const MemoryPlan& plan, const MemoryInUse& use) {
   const std::uint64_t for_state =
-      std::max({use.full_state_bytes + plan.backlog_bytes, 2 * use.state_bytes,
-                2 * std::min(use.full_state_bytes, plan.budget.limit.quota_bytes)});
+      use.state_bytes + std::max(plan.backlog_bytes, use.removals * kBytesPerRemoval);
   return std::max(left_after(plan.budget.usable_bytes, kProgramBytes + plan.page_cache_bytes + for_state),
                   kMinPoolBytes);
 }
@@ -70,6 +69,7 @@ MemoryPlan plan_memory(const MemoryBudget& budget, std::size_t max_connections, 
                  std::max(kRequestPortion.of(budget.limit.process_bytes), kMinRequestFrames * frame_bytes),
                  kResponsePortion.of(budget.limit.process_bytes)};
   }
+  plan.least_buffer_bytes = kMinRequestFrames * frame_bytes;
   plan.pools_connections = budget.source != kConfiguredSource || max_connections <= plan.most.connections;
   if (max_connections != 0) plan.most.connections = max_connections;
   return plan;
@@ -87,6 +87,12 @@ void apply_memory_plan(const MemoryPlan& plan, node::Options& options) {
   options.checkpoint_after_bytes = std::min(options.checkpoint_after_bytes, backlog / 16);
   options.history_memory_bytes = std::min(options.history_memory_bytes, backlog / 8);
   options.raft.max_bytes_in_flight = std::min(options.raft.max_bytes_in_flight, backlog / 8);
+}
+
+std::uint64_t spare_bytes(const MemoryPlan& plan, const MemoryInUse& use) {
+  if (plan.budget.usable_bytes == 0) return UINT64_MAX;
+  return left_after(pool_bytes(plan, use),
+                    use.watch_bytes + (plan.pools_connections ? use.connection_bytes : 0));
 }
 
 ClientLimits client_limits(const MemoryPlan& plan, const MemoryInUse& use) {
@@ -112,8 +118,9 @@ ClientLimits client_limits(const MemoryPlan& plan, const MemoryInUse& use) {
   // spare capacity is not counted, and adds about half to its size.
   const std::uint64_t rest = left_after(pool, connection_bytes + use.watch_bytes) / 3 * 2;
   const std::uint64_t for_buffers = std::min(buffer_bytes / kGuaranteeDivisor + rest, buffer_bytes);
-  result.request_bytes = for_buffers * most.request_bytes / buffer_bytes;
-  result.response_bytes = for_buffers - result.request_bytes;
+  // The largest message must always fit.
+  result.request_bytes = std::max(for_buffers * most.request_bytes / buffer_bytes, plan.least_buffer_bytes);
+  result.response_bytes = std::max(for_buffers * most.response_bytes / buffer_bytes, plan.least_buffer_bytes);
   return result;
 }
 

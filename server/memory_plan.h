@@ -8,7 +8,7 @@
 
 /// Divides a member's memory. Pure functions. Ref: docs/internals/design.md#memory
 ///
-///     | program | page caches | state | backlog, or a copy of the state | the clients' pool |
+///     | program | page caches | state | backlog, or a large delete | the clients' pool |
 ///                                     --> the state takes its memory from the pool
 namespace holdfast::server {
 
@@ -24,8 +24,8 @@ struct ClientLimits {
 
 /// The estimated memory in use. It excludes the clients' buffers, which get only what the others leave.
 struct MemoryInUse {
-  std::uint64_t state_bytes = 0;       ///< as the quota counts it
-  std::uint64_t full_state_bytes = 0;  ///< with the large values counted in full
+  std::uint64_t state_bytes = 0;  ///< with the large values counted in full
+  std::size_t removals = 0;       ///< items that are being removed, which take memory until a checkpoint
   std::size_t connections = 0;
   std::size_t connection_bytes = 0;
   std::size_t watch_bytes = 0;
@@ -36,6 +36,7 @@ struct MemoryPlan {
   std::uint64_t page_cache_bytes = 0;  ///< zero: no limit
   std::uint64_t backlog_bytes = 0;     ///< for the writes that no checkpoint contains
   ClientLimits most;                   ///< what each budget can reach while the pool has room
+  std::size_t least_buffer_bytes = 0;  ///< of each kind
   bool pools_connections = true;       ///< false: the operator provides their memory beyond --max-memory
 };
 
@@ -46,6 +47,9 @@ MemoryPlan plan_memory(const MemoryBudget& budget, std::size_t max_connections, 
 
 /// Shrinks the node's buffers to fit the plan.
 void apply_memory_plan(const MemoryPlan& plan, node::Options& options);
+
+/// What the connections and watches leave of the pool.
+std::uint64_t spare_bytes(const MemoryPlan& plan, const MemoryInUse& use);
 
 /// The current limits. Each budget keeps a quarter of its maximum, so that no budget can starve another.
 ClientLimits client_limits(const MemoryPlan& plan, const MemoryInUse& use);

@@ -215,14 +215,7 @@ Result<void> Server::make_node(const Restart& restart) {
   apply_memory_plan(memory_, node_options);
   node_options.wall_clock = unix_time;
   node_options.earliest_wall_time = kEarliestWallTime.time_since_epoch();
-  node_options.busy_until = [this](Instant now) {
-    return api_server_ ? api_server_->protocols().overload.busy_until(now) : now;
-  };
-  node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
-  node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
-  node_options.state_differs = [this](const Error& error) { give_up_state(error); };
-  node_options.unrepairable = [this](const Error& error) { exit_unrepaired(error); };
-  node_options.reload = [this](Instant repair_not_before) { reload(repair_not_before); };
+  add_callbacks(node_options);
   node_options.repair_not_before = restart.repair_not_before;
   node_ = std::make_unique<node::Node>(
       std::move(node_options),
@@ -231,6 +224,23 @@ Result<void> Server::make_node(const Restart& restart) {
   node_loop_.on_alarm([this] { node_->on_alarm(); });
   make_api_server();
   return {};
+}
+
+void Server::add_callbacks(node::Options& node_options) {
+  node_options.busy_until = [this](Instant now) {
+    return api_server_ ? api_server_->protocols().overload.busy_until(now) : now;
+  };
+  node_options.prepare_removal = [this](std::size_t removals) {
+    return load_monitor_ ? load_monitor_->prepare_removal(removals) : Duration(0);
+  };
+  node_options.spare_memory = [this] {
+    return client_monitor_ ? spare_bytes(memory_, client_monitor_->memory_in_use()) : UINT64_MAX;
+  };
+  node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
+  node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
+  node_options.state_differs = [this](const Error& error) { give_up_state(error); };
+  node_options.unrepairable = [this](const Error& error) { exit_unrepaired(error); };
+  node_options.reload = [this](Instant repair_not_before) { reload(repair_not_before); };
 }
 
 void Server::make_api_server() {

@@ -97,6 +97,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   /// Where other members reach this one.
   std::string peer_address() const;
   Result<void> make_node(const Restart& restart);
+  void add_callbacks(node::Options& node_options);
   void make_api_server();
   void serve_clients();
   void close_client_ports();
