@@ -104,7 +104,7 @@ class SmallTransactions(Changes):
     def test_renames_and_rollbacks_pass_above_a_quota(self) -> None:
         first = self.ok("put", self.prefix + "a", "good value")["revision"]
         self.ok(*self.command({f"old/{key}": "x" for key in numbered(300)} | {"a": "bad"}))
-        self.set_quota("100")
+        self.set_quota("1KiB")
         self.ok(*self.command({f"new/{key}": "x" for key in numbered(300)} | {"a": "bad"}, "--delete"))
         self.ok("rollback", self.prefix, "--prefix", "--to", first)
         self.assertEqual(len(self.revisions()), 1)
