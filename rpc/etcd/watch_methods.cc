@@ -92,7 +92,7 @@ class WatchStream final : public Work {
       delayed_;  // a watch that waits for capacity, and the requests that must follow it
   std::size_t delayed_bytes_ = 0;
   Duration waited_{0};  // for capacity, by all watches so far
-  WatchRedirects::History redirects_;
+  const WatchRedirects::History redirects_;
   std::unique_ptr<Loop::Timer> retry_;
 
   std::map<std::int64_t, std::unique_ptr<Watched>> watches_;
@@ -115,6 +115,7 @@ constexpr std::size_t kMaxFragmentBytes = 2 * limits::kMiB;
 constexpr milliseconds kMaxTurn{5};
 constexpr Duration kCapacityRetryInterval = WatchRedirects::kFirstPause;
 // A stream without watches reports the shortage after this time, even if no other member has capacity.
+// etcd's Go client retries within 100 ms, so the member sets the pace.
 constexpr milliseconds kMaxEmptyStreamWait{5000};
 // Only a client that does not wait for its responses can reach this limit.
 constexpr std::size_t kMaxDelayedBytes = limits::kMiB;
@@ -177,7 +178,7 @@ WatchStream::WatchStream(const Invocation& invocation, Responder& responder)
       responder_(responder),
       caller_(invocation.caller),
       resumes_watches_(invocation.resumes_watches),
-      redirects_(context_.watch_redirects.take_history(*caller_)),
+      redirects_(context_.watch_redirects.history_of(*caller_)),
       calls_(context_) {}
 
 WatchStream::~WatchStream() = default;
@@ -302,10 +303,8 @@ Result<void> WatchStream::open(std::int64_t id, const pb::WatchCreateRequest& as
     recovered = context_.newest_changes.find(wanted);
     wanted.from = wanted.from.next();
   }
-  if (redirects_.owed_watches > 0) {
-    --redirects_.owed_watches;
+  if (redirects_.is_returning && context_.watch_redirects.take_owed_watch(*caller_))
     request.priority = WatchBudget::Priority::kHigh;
-  }
   Result<void> answered;
   // Answered at once: there is nothing to compare.
   calls_.ask(std::move(request), options(), [&, this](Result<Answer> opened) {
@@ -383,14 +382,10 @@ bool WatchStream::is_shortage(const Error& error) const {
 
 void WatchStream::wait_for_capacity(const Error& shortage) {
   if (retry_) return;
-  WatchRedirects& redirects = context_.watch_redirects;
-  if (watches_.empty()) {
-    // etcd's Go client retries within 100 ms, so the member sets the pace.
-    if (redirects.count_targets(*caller_, 0) > 0 && waited_ > Duration(0)) return redirect(shortage);
-    if (waited_ >= kMaxEmptyStreamWait) return end({Code::kUnavailable, shortage.message});
-  } else if (resumes_watches_ && redirects.try_redirect(*caller_, redirects_, watches_.size(), waited_)) {
+  const bool can_move = watches_.empty() || resumes_watches_;
+  if (can_move && context_.watch_redirects.try_redirect(*caller_, redirects_, watches_.size(), waited_))
     return redirect(shortage);
-  }
+  if (watches_.empty() && waited_ >= kMaxEmptyStreamWait) return end({Code::kUnavailable, shortage.message});
   retry_ = context_.loop.after(kCapacityRetryInterval, [this] {
     // The fair queue also keeps the timer from being destroyed by its own task.
     context_.answers.add(options().share(), 1, lifetime_.guard([this] {
@@ -496,6 +491,8 @@ void WatchStream::tell_progress() {
   const bool all_told = std::all_of(watches_.begin(), watches_.end(), [this](const auto& watched) {
     return watched.second->watch->position() == newest().next();
   });
+  // Only Go's client is known not to apply the progress to a watch that is still delayed.
+  if (!delayed_.empty() && !resumes_watches_) return;
   if (all_told && !is_over_) responder_.send(response(kNoWatch, newest()));
 }
 

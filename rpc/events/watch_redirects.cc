@@ -1,7 +1,6 @@
 #include "rpc/events/watch_redirects.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "rpc/member_info.h"
 
@@ -34,14 +33,20 @@ bool WatchRedirects::Redirect::has_expired(Instant now) const {
   return now > at + kRedirectReturnTime + 4 * history.pause;
 }
 
-WatchRedirects::History WatchRedirects::take_history(const Caller& caller) {
+WatchRedirects::History WatchRedirects::history_of(const Caller& caller) {
   if (last_redirects_.empty()) return {};
   const Instant now = loop_.now();
   const auto found = last_redirects_.find(accounts_.identify(caller).number);
   if (found == last_redirects_.end() || found->second.has_expired(now)) return {};
-  auto& [at, history] = found->second;
-  const std::size_t owed = std::exchange(history.owed_watches, 0);
-  return {history.pause, history.targets, now <= at + kRedirectReturnTime ? owed : 0};
+  const Redirect& last = found->second;
+  return {last.history.pause, last.history.targets, now <= last.at + kRedirectReturnTime};
+}
+
+bool WatchRedirects::take_owed_watch(const Caller& caller) {
+  const auto found = last_redirects_.find(accounts_.identify(caller).number);
+  if (found == last_redirects_.end() || found->second.owed_watches == 0) return false;
+  --found->second.owed_watches;
+  return true;
 }
 
 std::size_t WatchRedirects::count_targets(const Caller& caller, std::size_t watches) {
@@ -65,9 +70,13 @@ bool WatchRedirects::try_redirect(const Caller& caller, const History& history, 
   // An additional target, such as a restarted member, may be one that the client knows.
   const Duration pause = targets > history.targets ? kFirstPause : history.pause;
   if (targets == 0 || waited < pause) return false;
+  const Instant now = loop_.now();
+  Redirect& last = last_redirects_[accounts_.identify(caller).number];
+  if (now > last.at + kRedirectReturnTime) last.owed_watches = 0;
   // etcd's Go client opens the delayed watch first, and then the established watches.
-  last_redirects_[accounts_.identify(caller).number] = {
-      loop_.now(), {std::min(2 * pause, kMaxRedirectPause), std::max(targets, history.targets), watches + 1}};
+  if (watches > 0) last.owed_watches += watches + 1;
+  last.at = now;
+  last.history = {std::min(2 * pause, kMaxRedirectPause), std::max(targets, history.targets)};
   return true;
 }
 

@@ -26,13 +26,16 @@ class WatchRedirects {
   struct History {
     Duration pause = kFirstPause;  ///< how long the stream waits for capacity before it is redirected
     std::size_t targets = 0;       ///< the highest result of count_targets() at a redirect
-    std::size_t owed_watches = 0;  ///< open with a high priority, so that a futile redirect costs no watch
+    bool is_returning = false;     ///< the stream opened right after a redirect
   };
 
   WatchRedirects(const CallLayer& layer, Loop& loop, Accounts& accounts, const Identity& identity)
       : loop_(loop), accounts_(accounts), identity_(identity), calls_(layer) {}
 
-  History take_history(const Caller& caller);
+  History history_of(const Caller& caller);
+  /// Returns: true once for each watch of the client's recently redirected streams. A returning stream opens
+  /// such a watch with a high priority, so that a futile redirect costs no established watch.
+  bool take_owed_watch(const Caller& caller);
   /// The number of other members that recently had capacity for more than `watches` of the caller's watches.
   /// Starts to update that information for the next call.
   std::size_t count_targets(const Caller& caller, std::size_t watches);
@@ -41,8 +44,9 @@ class WatchRedirects {
 
  private:
   struct Redirect {
-    Instant at;
+    Instant at = {};
     History history;
+    std::size_t owed_watches = 0;
 
     bool has_expired(Instant now) const;
   };
