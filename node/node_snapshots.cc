@@ -78,7 +78,7 @@ void Node::Impl::install(const raft::Snapshot& snapshot) {
     return give_up_install(false);
   const std::uint64_t limit = options_.raft.lacks_state ? 0 : options_.bounds.installation_bytes;
   const std::uint64_t spare = limit - std::min(limit, state::full_memory_bytes(machine_->tables()));
-  receiver_.install(options_.feature_level, spare,
+  receiver_.install(options_.feature_level, std::min(spare, options_.spare_memory()),
                     [this, snapshot](const Result<void>& installed, state::Machine* fresh) {
                       if (!installed) {
                         driver_.abandon_install();
