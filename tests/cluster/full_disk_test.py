@@ -144,7 +144,6 @@ class Cleanup(WithMounts):
         self.assertTrue(put_all(cluster, cache_keys(12_000), 600, lease))
         checkpoint(cluster)
         small_disk.fill(cluster.dir / "n1", 14 << 20, free_bytes)
-        cluster.await_log("n1", "event=space_low")
 
     def check_recovery(self, cluster: Cluster, mebibytes: int) -> None:
         eventually(lambda: all(free_mebibytes(cluster, name) >= mebibytes for name in cluster.names), "the space is free", 2 * PATIENCE)
@@ -180,6 +179,7 @@ class Cleanup(WithMounts):
     def test_another_program_has_taken_every_byte_and_a_backup_fails_quickly(self) -> None:
         cluster = self.start()
         self.fill_by_another_program(cluster, 0)
+        cluster.await_log("n1", "event=space_low")
         cluster.ok("del", "cache/", "--prefix")
         for _ in range(3):  # more than a member makes at a time
             self.assertIn(b"not enough disk space", cluster.run("snapshot", "save", cluster.dir / "backup").err)
@@ -188,11 +188,12 @@ class Cleanup(WithMounts):
         eventually(lambda: cluster.run("snapshot", "save", cluster.dir / "backup").status == 0, "a backup succeeds")
 
     @background.case
-    def test_a_lease_with_many_keys_ends_while_one_of_three_disks_is_full(self) -> None:
+    def test_the_end_of_a_lease_with_many_keys_does_not_fit_on_one_of_three_disks(self) -> None:
         cluster = self.start(3)
         bulk.grant_leases(cluster.endpoint("n1"), [7])
-        self.fill_by_another_program(cluster, 2 << 20, lease=7)
+        self.fill_by_another_program(cluster, 7 << 20, lease=7)
         cluster.ok("lease", "revoke", 7)
+        cluster.await_log("n1", "event=space_low")
         cluster.ok("compact")
         cluster.await_log("n1", "event=space_back")
         self.check_recovery(cluster, 6)

@@ -121,6 +121,23 @@ TEST_CASE_METHOD(Writing, "a checkpoint that does not fit gives way to a compact
   CHECK(checkpoints.dropped.back() == deleted.next());
 }
 
+TEST_CASE_METHOD(Writing, "a shutdown does not wait for many lagging rows that hold compacted history") {
+  for (int i = 0; i < 101'000; ++i) {
+    node.propose(config::Put{std::to_string(i), Blob(), {}, {}}, {}, seconds(2), [](const state::Reply&) {});
+    if (i % 1000 == 999) settle();
+  }
+  propose(state::CompactHistory{node.machine().revision().next()});
+  pass(node, seconds(6));
+  REQUIRE(node.machine().is_walking_config());
+  bool has_stopped = false;
+  node.stop([&has_stopped] { has_stopped = true; });
+  for (int checkpoint = 0; checkpoint < 3; ++checkpoint) {
+    checkpoints.sync();
+    settle();
+  }
+  CHECK(has_stopped);
+}
+
 TEST_CASE_METHOD(Writing, "a checkpoint that is asked for has all that is applied by then") {
   int durable = 0;
   const auto write = [&] {

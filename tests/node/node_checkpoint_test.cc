@@ -207,6 +207,14 @@ TEST_CASE_METHOD(
     command.spares_space = true;
     receive(command);
   }
+  SECTION("only its checkpoint lacks space") {
+    checkpoints.stalled = true;
+    checkpoints.room = 0;
+    receive(command);
+    CHECK(log.written.empty());
+    checkpoints.room = 1 << 20;
+    receive(command);
+  }
   SECTION("more space") {
     node.space_changed({raft::DiskSpace::kEnough, 1 << 30, 64 << 20});
     receive(command);
