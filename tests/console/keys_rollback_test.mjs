@@ -77,6 +77,18 @@ test("a rollback changes what the preview shows, and skips held keys unless they
   assert.equal((await get(cluster, "app/was-leased")).lease, live);
 });
 
+test("a rollback skips the keys that it may not delete", async (t) => {
+  const revision = await put(cluster, "kept/a", "old");
+  await transact(["kept/a", "kept/b"].map((key) => ({ put: { key, value: "new" } })));
+  await cluster.cli("rule", "set", "keys:kept/", "--no-delete");
+  const page = await openPage(t, cluster, "#/keys/kept/");
+  const dialog = await preview(page, revision);
+  await expectRows(page, "Skipped keys", [/^kept\/b A no-delete rule/]);
+  await button(dialog, "Roll back 1 key").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await valuesOf("kept/"), ["old", "new"]);
+});
+
 test("a key that becomes held after the preview stops the whole rollback", async (t) => {
   await transact(["race/a", "race/b"].map((key) => ({ put: { key, value: "old" } })));
   const { revision } = await transact(["race/a", "race/b"].map((key) => ({ put: { key, value: "new" } })));
@@ -146,13 +158,18 @@ for (const [folder, count, size, revisions] of [["more/", 10_001, 1, 2], ["heavy
 test("a member with a lower limit needs a split rollback, which reports how far it got", async (t) => {
   const limited = await startCluster({ options: ["--max-txn-ops", "128"] });
   const { page, dialog, keys } = await previewRestoring(t, limited, "large/", 200, "old");
-  expectFailedRequests(page, /config\/transact/);
+  expectFailedRequests(page, /config\/(transact|dryRun)/);
   await button(dialog, "Roll back 200 keys").click();
   const rejection = await dialog.getByText("exceeds the limit of 128").boundingBox();
   assert.ok(rejection.y < (await button(dialog, "Cancel").boundingBox()).y, "the rejection is out of view");
   await allowSplit(dialog);
   assert.deepEqual(await countWrites(limited, "large/"), { keys: 0, revisions: 0 });
   await checkView(page, "keys-folder-rollback-split");
+  await limited.cli("quota", "set", "team", "keys:large/", "--memory", "80KiB");
+  await button(dialog, "Roll back 200 keys").click();
+  await dialog.getByText('"team" is exceeded').waitFor();
+  assert.deepEqual(await countWrites(limited, "large/"), { keys: 0, revisions: 0 });
+  await limited.cli("quota", "set", "team", "keys:large/", "--memory", "1MiB");
   await put(limited, keys.at(-1), "newer");
   await button(dialog, "Roll back 200 keys").click();
   await dialog.getByText("At least 128 of 200 keys were rolled back").waitFor();

@@ -59,13 +59,17 @@ export async function read<M extends Method>(
   return outcome.value;
 }
 
+/** An unknown method has no error code of its own. */
+export function isUnknownMethod({ message }: { message: string }): boolean {
+  return message.startsWith("there is no method");
+}
+
 /** Returns null if the member is too old to have the method. */
 export async function ifSupported<T>(reading: Promise<T>): Promise<T | null> {
   try {
     return await reading;
   } catch (thrown) {
-    // An unknown method has no error code of its own.
-    if (thrown instanceof RequestError && thrown.message.startsWith("there is no method")) return null;
+    if (thrown instanceof RequestError && isUnknownMethod(thrown)) return null;
     throw thrown;
   }
 }

@@ -4,6 +4,7 @@ import { collect, type Int64, read } from "../api";
 import { formatCount, formatSize } from "../ui";
 import { sameBytes } from "./encoding";
 import { fromKey, type Key } from "./key";
+import { readProtection } from "./rules";
 import { type Entry, heldBy, leaseOf, toEntry } from "./store";
 
 /** A key that differs between the present and the target revision. */
@@ -15,6 +16,8 @@ export interface Difference {
   owner: string | undefined;
   /** True if the key cannot be restored, because the lease that it had has ended. */
   leaseEnded: boolean;
+  /** True if the rollback would delete the key, and a rule forbids that. */
+  isProtected: boolean;
 }
 
 /** The browser compares both states in its memory. */
@@ -65,6 +68,11 @@ function isSame(a: Entry | undefined, b: Entry | undefined): boolean {
   );
 }
 
+/** A no-delete rule does not apply to a key that has a lease or a session. */
+function isLastingKeyDeleted({ current, target }: Pick<Difference, "current" | "target">): boolean {
+  return !target && !leaseOf(current) && !current?.session;
+}
+
 /** Returns the differences in the order of their keys. */
 export async function readDifferences(
   folder: Key,
@@ -78,15 +86,19 @@ export async function readDifferences(
     .map((key) => ({ key, current: present.get(key), target: past.get(key) }))
     .filter(({ current, target }) => !isSame(current, target));
   const leases = differing.some(({ target }) => leaseOf(target)) ? await readLeaseIds(signal) : new Set();
+  const protects = differing.some(isLastingKeyDeleted) ? await readProtection(folder, signal) : () => false;
   return differing.map((difference) => {
     const lease = leaseOf(difference.target);
     const owner = heldBy(difference.current, difference.target);
-    return { ...difference, owner, leaseEnded: lease !== undefined && !leases.has(lease) };
+    const isProtected = isLastingKeyDeleted(difference) && protects(difference.key);
+    return { ...difference, owner, isProtected, leaseEnded: lease !== undefined && !leases.has(lease) };
   });
 }
 
 /** Returns why the rollback leaves the key as it is, or undefined if it changes the key. */
-export function reasonToSkip({ owner, leaseEnded }: Difference, includeHeld: boolean): string | undefined {
+export function reasonToSkip(difference: Difference, includeHeld: boolean): string | undefined {
+  const { owner, leaseEnded, isProtected } = difference;
+  if (isProtected) return "A no-delete rule protects it";
   if (owner && !includeHeld) return `Belongs or belonged to ${owner}`;
   return leaseEnded ? "Its lease has expired or was revoked" : undefined;
 }

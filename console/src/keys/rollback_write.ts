@@ -5,6 +5,7 @@ import {
   call,
   fromBytes,
   type Int64,
+  isUnknownMethod,
   type Outcome,
   PARTLY_APPLIED,
   type Schemas,
@@ -43,16 +44,18 @@ function stepOf({ key, current, target }: Difference): Schemas["Config.Step"] {
   return { put: flags === (current?.flags ?? 0) ? put : { ...put, replaceFlags: true, flags } };
 }
 
-/**
- * Writes all changes or none. Acquiring a key changes its revision, so the comparisons also protect a key that
- * has become held.
- */
-export async function writeAtomically(part: Difference[]): Promise<Outcome<Int64>> {
+/** Acquiring a key changes its revision, so the comparisons also protect a key that has become held. */
+function transactionOf(part: Difference[]): Schemas["Config.Transaction"] {
   const compares = part.map(({ key, current }) => ({
     range: { key: fromKey(key) },
     modRevision: current?.revision ?? 0,
   }));
-  const outcome = await call("config/transact", { transaction: { compares, then: part.map(stepOf) } });
+  return { compares, then: part.map(stepOf) };
+}
+
+/** Writes all changes or none. */
+export async function writeAtomically(part: Difference[]): Promise<Outcome<Int64>> {
+  const outcome = await call("config/transact", { transaction: transactionOf(part) });
   if (outcome.status !== "ok") return outcome;
   if (outcome.value.succeeded) return { status: "ok", value: outcome.value.revision };
   const message = "a key has changed since this preview was made. Refresh the preview, and check it again";
@@ -69,18 +72,48 @@ function partly(written: number, total: number, cause: ApiError): Outcome<never>
   return { status: "unknown", error: { code: PARTLY_APPLIED, message } };
 }
 
-/** Uses as many transactions as the cluster's limits require. Returns the revision of the last change. */
-export async function writeInParts(changes: Difference[]): Promise<Outcome<Int64>> {
-  for (let written = 0, maxSteps = MAX_STEPS; ;) {
-    const part = firstPart(changes.slice(written), maxSteps);
-    const outcome = await writeAtomically(part);
+/** Sends parts that fit the member's limits. Returns the last outcome and the number of accepted changes. */
+async function sendInParts<T>(
+  changes: Difference[],
+  send: (part: Difference[]) => Promise<Outcome<T>>,
+): Promise<[Outcome<T>, number]> {
+  for (let sent = 0, maxSteps = MAX_STEPS; ;) {
+    const part = firstPart(changes.slice(sent), maxSteps);
+    const outcome = await send(part);
     if (outcome.status === "ok") {
-      written += part.length;
-      if (written === changes.length) return outcome;
+      sent += part.length;
+      if (sent === changes.length) return [outcome, sent];
     } else if (isTooLarge(outcome) && part.length > 1) {
       maxSteps = part.length > OLD_MAX_STEPS ? OLD_MAX_STEPS : part.length >> 1;
     } else {
-      return written === 0 ? outcome : partly(written, changes.length, outcome.error);
+      return [outcome, sent];
     }
   }
+}
+
+/** Returns the error at which the leader would stop the parts. A leader without dry runs reports none. */
+async function findRejection(changes: Difference[]): Promise<ApiError | undefined> {
+  let earlier: Schemas["Config.Growth"][] = [];
+  const [last] = await sendInParts(changes, async (part): Promise<Outcome<unknown>> => {
+    const outcome = await call("config/dryRun", { transaction: transactionOf(part), earlier });
+    if (outcome.status !== "ok") return outcome;
+    earlier = outcome.value.growth;
+    const message = outcome.value.violations[0]?.message;
+    return message ? { status: "failed", error: { code: "invalid_argument", message } } : outcome;
+  });
+  if (last.status === "ok" || last.error.code === "not_enabled") return undefined;
+  return isUnknownMethod(last.error) ? undefined : last.error;
+}
+
+/** Uses as many transactions as the cluster's limits require. Returns the revision of the last change. */
+export async function writeInParts(changes: Difference[]): Promise<Outcome<Int64>> {
+  let order = changes;
+  let error = await findRejection(order);
+  if (error?.code === "disk_full") {
+    order = [...changes.filter(({ target }) => !target), ...changes.filter(({ target }) => target)];
+    error = await findRejection(order);
+  }
+  if (error) return { status: "failed", error };
+  const [outcome, written] = await sendInParts(order, writeAtomically);
+  return outcome.status === "ok" || written === 0 ? outcome : partly(written, changes.length, outcome.error);
 }
