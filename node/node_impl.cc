@@ -181,7 +181,8 @@ void Node::Impl::receive(raft::Message message) {
     contact_.heard(now());
     if (const auto* handover = std::get_if<raft::TimeoutNow>(&message.body))
       observer_.handover_received(message.term, handover->why);
-    if (const auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
+    if (auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
+      if (awaits_compaction(driver_, ports_.checkpoint_store, options_.bounds)) append->spares_space = true;
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
       const bool awaits_checkpoint =
           repair_.is_running() || options_.raft.lacks_state || is_saving(checkpointer_, machine_->applied());
