@@ -46,6 +46,13 @@ bool is_log_full(const Driver& driver, const Bounds& bounds) {
          driver.disk_space() == raft::DiskSpace::kEnough;
 }
 
+/// Whether a follower is low on disk space only because a checkpoint does not fit. It must keep accepting
+/// entries, because one of them may be the compaction that shrinks this checkpoint.
+bool awaits_compaction(const Driver& driver, const CheckpointStore& store, const Bounds& bounds) {
+  return driver.own_disk_space() == raft::DiskSpace::kLow && store.is_stalled() && store.room_bytes() > 0 &&
+         driver.log_bytes() <= bounds.checkpoint_backlog_bytes;
+}
+
 }  // namespace
 
 Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
