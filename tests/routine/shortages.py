@@ -1,8 +1,10 @@
 """Each step exhausts one limit, checks the work that must continue, and applies the manual's remedy."""
+import concurrent.futures
 import contextlib
 import http.client
 import itertools
 import json
+import signal
 import time
 
 from applications import start_etcd_adapter
@@ -10,7 +12,7 @@ from cluster import eventually
 from deployment import ADS_QUOTA, DISK_MIB, MAX_CONNECTIONS, MIB, RECOVERY_LIMIT, Deployment
 from driver import Driver
 from members import LIMIT
-from operations import backup, replace_disk_of, restart, settings_file, shuffled_members
+from operations import backup, replace_disk, replace_disk_of, replace_machine, restart, settings_file, shuffled_members
 from workload import Step, Workload
 
 LONG_KEY = "shop/" + "k" * 8000  # A long key fills the budget with few watches.
@@ -27,7 +29,13 @@ def await_warning(cluster: Deployment, name: str) -> None:
     eventually(lambda: name in cluster.conditions(), f"a member reports {name}", LIMIT)
 
 
-def top_lists(cluster: Deployment) -> list[tuple[str, str]]:
+def maintain(cluster: Deployment, load: Workload) -> None:
+    """A shortage must not block routine work."""
+    load.choices.choice([restart, replace_disk, replace_machine])(cluster, load)
+    cluster.await_serving()
+
+
+def top_rows(cluster: Deployment) -> list[tuple[str, str]]:
     """Returns the user and the resource of each row."""
     return [(row["user"], row["resource"]) for row in cluster.operate("top")["accounts"]]
 
@@ -68,7 +76,7 @@ def watches(cluster: Deployment, load: Workload) -> None:
                 eventually(lambda: not leak_stream(leak, cluster, name, key, count)
                            and cluster.metric(name, "holdfast_watch_rejections_total") > rejected, f"{name} rejects watches", LIMIT)
         await_warning(cluster, "many_watches")
-        assert top_lists(cluster)[0] == ("shop", "watches")
+        assert top_rows(cluster)[0] == ("shop", "watches")
         load.await_watches()
 
 
@@ -93,14 +101,14 @@ def crowded_restart(cluster: Deployment, load: Workload) -> None:
 
 
 def connections(cluster: Deployment, load: Workload) -> None:
-    with contextlib.ExitStack() as leak:
-        for name in cluster.names:
-            while (leak_stream(leak, cluster, name, "batch/k", 1)
-                   or cluster.metric(name, "holdfast_client_connections") < 0.85 * MAX_CONNECTIONS):
-                pass
+    def fill(name: str) -> None:
+        accepted = sum(leak_stream(leak, cluster, name, "batch/k", 1) for _ in range(MAX_CONNECTIONS))
+        assert MAX_CONNECTIONS / 2 < accepted < MAX_CONNECTIONS, f"{name} accepted {accepted} streams"
+    with contextlib.ExitStack() as leak, concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(fill, cluster.names))
         await_warning(cluster, "many_connections")
-        assert top_lists(cluster)[0] == ("batch", "connections")
-        cluster.restart(load.choices.choice(cluster.names))
+        assert top_rows(cluster)[0] == ("batch", "connections")
+        maintain(cluster, load)
         load.await_watches()
 
 
@@ -135,6 +143,10 @@ def disk(cluster: Deployment, load: Workload) -> None:
     fill_disks(cluster, load)
     cluster.attempt("snapshot", "save", cluster.dir / "full.backup")  # The backup may fail, but must not hang.
     (cluster.dir / "full.backup").unlink(missing_ok=True)
+    name = load.choices.choice(cluster.names)
+    assert cluster.kill(name, signal.SIGTERM) == 0, f"{name} did not shut down cleanly"
+    cluster.start(name)
+    eventually(lambda: "error" not in cluster.send(name, "cluster/revision", {}), f"{name} serves reads", LIMIT)
     recover_from_full_disk(cluster, load)
 
 
@@ -271,8 +283,8 @@ def memory(cluster: Deployment, load: Workload) -> None:
     leak_keys(cluster, "batch/logs/")
     await_warning(cluster, "low_memory")
     lock_as_ads(cluster)
-    assert top_lists(cluster)[0] != ("ads", "leases"), "holdfast top blames the leases"
-    cluster.restart(load.choices.choice(cluster.names))
+    assert top_rows(cluster)[0] != ("ads", "leases"), "holdfast top blames the leases"
+    maintain(cluster, load)
     assert "batch/logs/" in json.dumps(cluster.operate("usage")["keys"])
     cluster.operate("del", "batch/logs/", "--prefix")
     cluster.await_healthy()
@@ -287,7 +299,8 @@ def leases(cluster: Deployment, load: Workload) -> None:
             assert outcome in ("ok", "unknown", "overloaded"), outcome
     await_warning(cluster, "low_memory")
     lock_as_ads(cluster)
-    assert top_lists(cluster)[0][0] == "batch"
+    assert top_rows(cluster)[0][0] == "batch"
+    maintain(cluster, load)
     cluster.operate("lease", "revoke", "--owner", "batch")
 
 
