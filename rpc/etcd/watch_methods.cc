@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <bit>
 #include <deque>
 #include <list>
 #include <map>
@@ -398,8 +399,13 @@ void WatchStream::wait_for_capacity(const Error& shortage) {
 }
 
 void WatchStream::redirect(const Error& shortage) {
+  // Only a new connection gets past a load balancer. It also restarts a client's own rotation, often at the
+  // same member, so the redirects of a stream alternate. Each redirect doubles the pause.
+  const auto attempt =
+      std::bit_width(static_cast<std::uint64_t>(redirects_.pause / WatchRedirects::kFirstPause));
+  const bool drains = watches_.empty() || attempt % 2 == 0;
   // Other watches would keep a drained connection open, so the client's connections would accumulate.
-  if (watches_of_connection() <= watches_.size()) responder_.drain_connection();
+  if (drains && watches_of_connection() <= watches_.size()) responder_.drain_connection();
   end({Code::kUnavailable, shortage.message});
 }
 

@@ -49,8 +49,8 @@ class FullMember(unittest.TestCase):
             if b"event: ended\n" in [next(results) for _ in body["watches"]]:
                 return
 
-    def metric(self, pattern: str) -> float:
-        with urllib.request.urlopen(f"http://{self.cluster.endpoint('n1')}/metrics", timeout=PATIENCE) as page:
+    def metric(self, pattern: str, member: str = "n1") -> float:
+        with urllib.request.urlopen(f"http://{self.cluster.endpoint(member)}/metrics", timeout=PATIENCE) as page:
             return sum(map(float, re.findall(rf"^{pattern}.* (\S+)$", page.read().decode(), re.MULTILINE)))
 
     def streams(self) -> float:
@@ -81,7 +81,12 @@ class FullMember(unittest.TestCase):
         balancer.port = self.cluster.client_ports["n2"]
         self.watch(LONG_KEY)
         self.expect_change(LONG_KEY)
+        self.assertEqual(self.streams(), 2, "the first redirect keeps the connection")
+        self.watch(LONG_KEY + "2")
+        self.expect_change(LONG_KEY + "2")
+        self.assertEqual(self.streams(), 2, "the second redirect reaches the other member")
         self.expect_change("established")
+        self.assertGreater(self.metric("holdfast_watch_memory_bytes", "n2"), 0)
 
     def test_a_stream_that_returns_keeps_its_established_watch(self) -> None:
         self.connect(self.cluster.endpoint("n1"))
