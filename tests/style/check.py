@@ -41,7 +41,7 @@ EDGES = {
     "bench": {"base", "schema", "net", "holdfast", "client/link/encryption.h"},
     "bench/compare": {"base", "rpc/etcd/api"},
     # Backups and certificates are read and made where they lie, without a member.
-    "cli": {"holdfast", "base/digest.h", "base/instance_address.h",
+    "cli": {"holdfast", "base/digest.h", "base/instance_address.h", "base/setting_value.h",
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/sizes.h",
             "base/text.h", "base/json_string.h", "base/letter_case.h", "base/sync_directory.h", "config/rule.h", "config/rule_table.h",
             "storage/backup/backup_directory.h", "storage/backup/backup_file.h", "tls/certificates.h", "tls/pem_file.h"},
