@@ -127,6 +127,7 @@ TEST_CASE_METHOD(Writing, "a shutdown does not wait for many lagging rows that h
     if (i % 1000 == 999) settle();
   }
   propose(state::CompactHistory{node.machine().revision().next()});
+  checkpoints.room = 1 << 20;  // under load, only a nearly full disk starts the walk
   pass(node, seconds(6));
   REQUIRE(node.machine().is_walking_config());
   bool has_stopped = false;
