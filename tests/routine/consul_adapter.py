@@ -52,7 +52,7 @@ class Adapter:
         self.check = "service:" + request["instance"]
         retry(self.client.agent.service.register, request["service"], request["instance"], port=request["port"],
               check=consul.Check.ttl("10m"))
-        self.session = retry(self.client.session.create, ttl=request["ttl_ms"] // 1000)
+        self.session = retry(self.client.session.create, behavior="delete", ttl=request["ttl_ms"] // 1000)
         in_background(self._renew, request["ttl_ms"] / 2000)
 
     def _renew(self, interval: float) -> None:

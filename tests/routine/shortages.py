@@ -4,10 +4,11 @@ import contextlib
 import http.client
 import itertools
 import json
+import pathlib
 import signal
 import time
 
-from applications import start_etcd_adapter
+from applications import Application, start_etcd_adapter
 from cluster import eventually
 from deployment import ADS_QUOTA, DISK_MIB, MAX_CONNECTIONS, MIB, RECOVERY_LIMIT, Deployment
 from driver import Driver
@@ -159,6 +160,26 @@ def disk_after_export(cluster: Deployment, load: Workload) -> None:
     recover_from_full_disk(cluster, load)
 
 
+def leave_free(cluster: Deployment, name: str, free_bytes: int) -> pathlib.Path:
+    """Returns the file that takes the rest of the member's disk."""
+    filler = cluster.dir / name / "filler"
+    with filler.open("ab", buffering=0) as file:
+        while cluster.free_bytes(name) > free_bytes:
+            file.write(bytes(MIB))
+    return filler
+
+
+def disk_by_other_files(cluster: Deployment, load: Workload) -> None:
+    """All disks stay full for longer than a lease lasts. A load balancer that drops every full member would stop the renewals."""
+    end = time.monotonic() + 2.5 * Application.ttl_ms / 1000  # Consul's sessions expire after twice their TTL.
+    while time.monotonic() < end:
+        fillers = [leave_free(cluster, name, 8 * MIB) for name in cluster.names]  # The members free some space themselves.
+        time.sleep(0.5)
+    await_warning(cluster, "short_of_space")
+    for filler in fillers:
+        filler.unlink()
+
+
 def zero_pages_with(cluster: Deployment, name: str, word: str) -> None:
     pages = 0
     for path in (cluster.dir / name).glob("*.db"):
@@ -196,7 +217,7 @@ def damaged_history(cluster: Deployment, load: Workload) -> None:
     applies_a_write()
     cluster.stop(name)
     zero_pages_with(cluster, name, word)
-    (cluster.dir / name / "filler").write_bytes(bytes(max(0, cluster.free_bytes(name) - 24 * MIB)))
+    filler = leave_free(cluster, name, 24 * MIB)
     cluster.start(name)
     eventually(finds_the_damage, f"{name} finds the damage", LIMIT)
     for _ in range(10):  # A repair would start during these writes.
@@ -206,7 +227,7 @@ def damaged_history(cluster: Deployment, load: Workload) -> None:
     if name in cluster.repaired:  # A member does not repair damage that returns within 24 hours.
         replace_disk_of(cluster, name)
     else:
-        (cluster.dir / name / "filler").unlink()
+        filler.unlink()
         cluster.repaired.add(name)
     cluster.await_healthy()
     cluster.operate("del", "batch/files/", "--prefix")
@@ -306,5 +327,5 @@ def leases(cluster: Deployment, load: Workload) -> None:
 
 FULL = ("disk_full",)
 STEPS = [Step(watches), Step(crowded_restart), Step(connections),
-         Step(disk, FULL), Step(disk_after_export, is_idle=True), Step(damaged_history),
+         Step(disk, FULL), Step(disk_after_export, is_idle=True), Step(disk_by_other_files, FULL), Step(damaged_history),
          Step(quota_rollback), Step(quota_rename), Step(quota_import), Step(no_delete), Step(memory, FULL), Step(leases)]

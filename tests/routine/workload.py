@@ -43,6 +43,7 @@ class Workload(Round):
                 stack.enter_context(self.running())
             step.action(self.cluster, self)
             self.cluster.await_healthy()
+            self.sample()
             if step.is_idle:
                 stack.enter_context(self.running())
         self.settle()
