@@ -6,7 +6,7 @@ import shutil
 from cluster import eventually
 
 NEW_MOUNTS, NEW_USER = 0x00020000, 0x10000000
-RECURSIVE, PRIVATE, DETACH = 0x4000, 1 << 18, 2
+RECURSIVE, PRIVATE, DETACH, REMOUNT = 0x4000, 1 << 18, 2, 32
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -28,6 +28,11 @@ def mount(directory, mebibytes):
     """Mounts an empty disk there. Returns: False if the system does not allow it."""
     os.makedirs(directory, exist_ok=True)
     return LIBC.mount(b"holdfast-test", os.fsencode(directory), b"tmpfs", 0, f"size={mebibytes}m".encode()) == 0
+
+
+def resize(directory: os.PathLike, mebibytes: int) -> bool:
+    """Returns False if the files need more space."""
+    return LIBC.mount(None, os.fsencode(directory), None, REMOUNT, f"size={mebibytes}m".encode()) == 0
 
 
 def fill(data, checkpoint_bytes, free_bytes):

@@ -182,9 +182,6 @@ class Deployment(WithUsers):
         return {one["id"].split("/")[-1]: one for one in self.call("registry/resolve", service=service)["instances"]}
 
     def metric(self, name: str, metric: str) -> float:
-        """Returns the sum over all labels."""
         with contextlib.closing(self.connect(name)) as link:
             link.request("GET", "/metrics")
-            values = re.findall(rf"^{metric}(?:{{.*}})? (\S+)$", link.getresponse().read().decode(), re.MULTILINE)
-        assert values, f"{name} has no metric {metric}"
-        return sum(map(float, values))
+            return float(re.search(rf"^{re.escape(metric)} (\S+)$", link.getresponse().read().decode(), re.MULTILINE)[1])

@@ -8,6 +8,7 @@ import pathlib
 import signal
 import time
 
+import small_disk
 from applications import Application, start_etcd_adapter
 from cluster import eventually
 from deployment import ADS_QUOTA, DISK_MIB, MAX_CONNECTIONS, MIB, RECOVERY_LIMIT, Deployment
@@ -131,11 +132,14 @@ def fill_disks(cluster: Deployment, load: Workload) -> None:
 
 
 def recover_from_full_disk(cluster: Deployment, load: Workload) -> None:
+    def has_recovered() -> bool:
+        """A member keeps unused space in its files for later writes, so the free space does not show whether the history is gone."""
+        return (cluster.run("health").status == 0
+                and all(cluster.metric(name, 'holdfast_disk_bytes{kind="history"}') < 4 * MIB for name in cluster.names))
     cluster.operate("status")
     cluster.operate("del", "batch/cache/", "--prefix")
     cluster.operate("compact")
-    eventually(lambda: min(map(cluster.free_bytes, cluster.names)) > DISK_MIB * MIB / 2 and "short_of_space" not in cluster.conditions(),
-               "every member has freed its disk", RECOVERY_LIMIT)
+    eventually(has_recovered, "every member is healthy and has removed the compacted history", RECOVERY_LIMIT)
     backup(cluster, load)
 
 
@@ -228,10 +232,12 @@ def damaged_history(cluster: Deployment, load: Workload) -> None:
         replace_disk_of(cluster, name)
     else:
         filler.unlink()
+        assert small_disk.resize(cluster.dir / name, 2 * DISK_MIB)  # Earlier steps may have left a large log and history.
         cluster.repaired.add(name)
     cluster.await_healthy()
     cluster.operate("del", "batch/files/", "--prefix")
     cluster.operate("compact")
+    eventually(lambda: small_disk.resize(cluster.dir / name, DISK_MIB), "the disk shrinks", LIMIT)
 
 
 # Quotas and rules
