@@ -71,20 +71,20 @@ def open_stalled(cluster, stack, send):
     return link
 
 
-def record_get(cluster):
-    """Returns the bytes that `holdfast get` sends before the first page of logs/ arrives."""
+def record(cluster, command, prefix):
+    """Returns the bytes that the command sends, up to its request for the prefix."""
     with socket.create_server(("127.0.0.1", 0)) as proxy, connect(cluster) as member:
-        words = [BIN / "holdfast", "--endpoints", f"127.0.0.1:{proxy.getsockname()[1]}", "get", "logs/", "--prefix"]
-        with subprocess.Popen(words, env=cluster.environment()) as command, proxy.accept()[0] as client:
+        words = [BIN / "holdfast", "--endpoints", f"127.0.0.1:{proxy.getsockname()[1]}", command, prefix, "--prefix"]
+        with subprocess.Popen(words, env=cluster.environment()) as process, proxy.accept()[0] as client:
             sent = b""
-            while b"logs/" not in sent:
+            while prefix.encode() not in sent:
                 if select.select([client, member], [], [], PATIENCE)[0][0] is member:
                     client.sendall(member.recv(MIB))
                 else:
                     data = client.recv(MIB)
                     member.sendall(data)
                     sent += data
-            command.kill()
+            process.kill()
             return sent
 
 
@@ -144,7 +144,7 @@ class ResponseMemory(unittest.TestCase):
         with small_member() as cluster:
             store_logs(cluster, 12)
             closing = GET_LOGS.replace(b"\r\n", b"\r\nConnection: close\r\n", 1)
-            requests = {"/v1/": GET_LOGS, "Connection: close": closing, "Cap'n Proto": record_get(cluster)}
+            requests = {"/v1/": GET_LOGS, "Connection: close": closing, "Cap'n Proto": record(cluster, "get", "logs/")}
             for protocol, request in requests.items():
                 evictions = metric(cluster, "evictions_total", "responses")
                 with self.subTest(protocol), contextlib.ExitStack() as stack:
@@ -156,7 +156,7 @@ class ResponseMemory(unittest.TestCase):
     def test_a_response_that_is_slow_to_send_is_logged_with_its_client(self):
         with Cluster(1, options=("--slow", "300ms")) as cluster:
             store_logs(cluster, 12)
-            for protocol, request in {"/v1/": GET_LOGS, "Cap'n Proto": record_get(cluster)}.items():
+            for protocol, request in {"/v1/": GET_LOGS, "Cap'n Proto": record(cluster, "get", "logs/")}.items():
                 with self.subTest(protocol):
                     with contextlib.ExitStack() as stack:
                         link = open_stalled(cluster, stack, lambda link: link.sendall(request))
