@@ -134,11 +134,11 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
         }
         return ended.exclusiveJoin(member_failed(used)).attach(kj::mv(*handle));
       })
-      .then([this, &used](Error error) {
+      // attach() would keep the link's socket open during all later attempts.
+      .then([this, link = kj::mv(link)](Error error) mutable {
         unsubscribed();
-        return again(&used, std::move(error));
-      })
-      .attach(kj::mv(link));
+        return again(link.get(), std::move(error));
+      });
 }
 
 milliseconds Subscription::attempt_timeout() const {
