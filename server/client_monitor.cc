@@ -56,23 +56,23 @@ void ClientMonitor::make_room(Instant now) {
   const auto closed = connections_.close_idle(overload.excess_connections(), now);
   // The limit has fallen below the open connections. A small reserve lets an operator connect afterwards.
   if (const std::size_t limit = overload.connection_limit(); connections_.size() > limit)
-    log_closed("connections_shed", connections_.close_newest(connections_.size() - limit + limit / 50), now);
+    log_closed(Cause::kMemory, connections_.close_newest(connections_.size() - limit + limit / 50), now);
   std::size_t largest = 0;
   for (const auto& [key, account] : context_.accounts.accounts())
     largest = std::max(largest, account->held.connections);
   overload.set_largest_account(largest);
   for (const auto& [account, count] : closed) closed_.add(count);
-  log_closed("idle_connections_closed", closed, now);
+  log_closed(Cause::kIdle, closed, now);
 }
 
-void ClientMonitor::log_closed(std::string_view event,
-                               const std::map<const rpc::Account*, std::size_t>& closed, Instant now) {
-  Instant& next_line = next_log_lines_.try_emplace(event, now).first->second;
+void ClientMonitor::log_closed(Cause cause, const std::map<const rpc::Account*, std::size_t>& closed,
+                               Instant now) {
+  Instant& next_line = next_log_lines_.try_emplace(cause, now).first->second;
   if (closed.empty() || now < next_line) return;
   next_line = now + kClosedLogInterval;
   const auto& [account, count] =
       *std::ranges::max_element(closed, {}, [](const auto& one) { return one.second; });
-  logging_.write(LogLevel::kWarn, event,
+  logging_.write(LogLevel::kWarn, cause == Cause::kIdle ? "idle_connections_closed" : "connections_shed",
                  {{"account", rpc::shortened(context_.accounts.name_of_account(*account))},
                   {"closed", count},
                   {"connections", account->held.connections},

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <map>
-#include <string_view>
 
 #include "base/counters.h"
 #include "base/logging.h"
@@ -36,10 +35,11 @@ class ClientMonitor {
   const Counter& closed_connections() const { return closed_; }
 
  private:
+  enum class Cause { kIdle, kMemory };
+
   void divide_pool();
   void make_room(Instant now);
-  void log_closed(std::string_view event, const std::map<const rpc::Account*, std::size_t>& closed,
-                  Instant now);
+  void log_closed(Cause cause, const std::map<const rpc::Account*, std::size_t>& closed, Instant now);
 
   rpc::ServiceContext& context_;
   ClientConnections& connections_;
@@ -48,8 +48,8 @@ class ClientMonitor {
   const MemoryPlan& plan_;
   LogSink& logging_;
   Instant next_update_ = Instant::min();
-  std::map<std::string_view, Instant> next_log_lines_;  // by event
-  std::size_t removals_ = 0;                            // of the largest recent command
+  std::map<Cause, Instant> next_log_lines_;
+  std::size_t removals_ = 0;  // of the largest recent command
   Instant removal_end_ = Instant::min();
   Counter closed_;
 };

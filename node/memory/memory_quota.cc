@@ -227,10 +227,10 @@ std::string MemoryQuota::describe(std::uint64_t used_bytes) const {
 }
 
 std::string MemoryQuota::advice(const state::MemoryUse& use) const {
-  const std::string compact =
-      use.history >= percent(kMinHistoryPercent)
-          ? "run holdfast compact to free " + size_text(use.history) + " of key history, "
-          : "";
+  const std::string compact = use.history >= percent(kMinHistoryPercent)
+                                  ? "run holdfast compact to free " + size_text(use.history) +
+                                        " of key history if you need no rollback, "
+                                  : "";
   const MemoryPart largest = largest_part(use);
   return std::string("the largest part is ") + largest.name + ", with " + size_text(largest.bytes) + "; " +
          compact +
