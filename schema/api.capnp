@@ -334,7 +334,7 @@ interface Config {
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
   dryRun @13 (call :Call, transaction :Transaction, earlier :List(Growth)) -> (outcome :Outcome(Verdict));
-  # Checks a transaction against permissions, limits, rules, quotas and disk space, and writes nothing. The request fails as
+  # Checks a transaction without writing. That covers permissions, limits, rules, quotas and disk space. The request fails as
   # `transact` would, except that the steps of `then` that violate a rule are listed. Comparisons and leases are not evaluated.
   # - transaction: Required. The transaction to check. The caller also needs the permission to read the written keys.
   # - earlier: For a change in several transactions with separate keys, the `growth` from the dry run of the previous one.
