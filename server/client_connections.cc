@@ -143,22 +143,24 @@ std::map<const rpc::Account*, std::size_t> ClientConnections::close_idle(std::si
   return closed;
 }
 
-std::map<const rpc::Account*, std::size_t> ClientConnections::close_newest(std::size_t count) {
+std::map<const rpc::Account*, std::size_t> ClientConnections::shed(std::size_t count) {
   struct Ranked {
-    std::size_t older;  // connections of the same account
+    Instant last_request;
     Number number;
     const rpc::Account* account;
+    std::size_t busier = 0;  // connections of the same account with a later request
   };
-  std::map<const rpc::Account*, std::size_t> seen;
+  settle();
   std::vector<Ranked> ranked;
   for (const auto& [number, visit] : visits_) {
     const rpc::ClientRecord* const client = visit.record ? visit.record->client() : nullptr;
-    const rpc::Account* const account = client != nullptr ? client->account.get() : nullptr;
-    // A connection without an account has sent no request, so its client loses the least.
-    ranked.push_back({account != nullptr ? seen[account]++ : SIZE_MAX, number, account});
+    ranked.push_back({visit.record ? visit.record->last_request : kNever, number,
+                      client != nullptr ? client->account.get() : nullptr});
   }
-  std::ranges::sort(ranked, std::greater(),
-                    [](const Ranked& one) { return std::pair(one.older, one.number); });
+  std::ranges::sort(ranked, std::greater(), &Ranked::last_request);
+  std::map<const rpc::Account*, std::size_t> seen;
+  for (Ranked& one : ranked) one.busier = seen[one.account]++;
+  std::ranges::sort(ranked, std::greater(), &Ranked::busier);
   ranked.resize(std::min(count, ranked.size()));
   std::map<const rpc::Account*, std::size_t> closed;
   for (const Ranked& one : ranked) {

@@ -49,8 +49,9 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   /// idle. A connection with an open request, a watch or a renewed lease is not idle. Returns: how many it
   /// closed of each account.
   std::map<const rpc::Account*, std::size_t> close_idle(std::size_t count, Instant now);
-  /// Closes the newest connections of the largest accounts, idle or not. Returns: as close_idle().
-  std::map<const rpc::Account*, std::size_t> close_newest(std::size_t count);
+  /// Closes the least recently used connections of the largest accounts, idle or not. Returns: as
+  /// close_idle().
+  std::map<const rpc::Account*, std::size_t> shed(std::size_t count);
 
   std::size_t size() const { return visits_.size(); }
   /// The estimated memory of all connections, without their watches and large buffers.

@@ -56,7 +56,7 @@ void ClientMonitor::make_room(Instant now) {
   const auto closed = connections_.close_idle(overload.excess_connections(), now);
   // The limit has fallen below the open connections. A small reserve lets an operator connect afterwards.
   if (const std::size_t limit = overload.connection_limit(); connections_.size() > limit)
-    log_closed(Cause::kMemory, connections_.close_newest(connections_.size() - limit + limit / 50), now);
+    log_closed(Cause::kMemory, connections_.shed(connections_.size() - limit + limit / 50), now);
   std::size_t largest = 0;
   for (const auto& [key, account] : context_.accounts.accounts())
     largest = std::max(largest, account->held.connections);

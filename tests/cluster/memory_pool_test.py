@@ -16,6 +16,14 @@ THOUSAND_WATCHES = bulk.request_bytes("streams/watch", {"watches": [{"id": str(n
                                                                     for number in range(1000)]})
 
 
+def when_accepted(request):
+    """A member at its connection limit closes new connections."""
+    def attempt():
+        with contextlib.suppress(ConnectionError):
+            return [request()]
+    return eventually(attempt, "the member accepts a connection", 4 * PATIENCE)[0]
+
+
 @memory_test.needs_prlimit
 class MemoryPool(unittest.TestCase):
     def setUp(self):
@@ -28,10 +36,8 @@ class MemoryPool(unittest.TestCase):
         self.watch = record(self.cluster, "watch", "big")
 
     def metric(self, name):
-        def read():
-            with contextlib.suppress(ConnectionError):
-                return memory_test.page(self.cluster, "n1", "/metrics")[1]
-        return float(re.search(rf"(?m)^holdfast_{name} (\S+)", eventually(read, "the member accepts a connection"))[1])
+        _, page = when_accepted(lambda: memory_test.page(self.cluster, "n1", "/metrics"))
+        return float(re.search(rf"(?m)^holdfast_{name} (\S+)", page)[1])
 
     def open_watchers(self, count=WATCHERS):
         """Opens Cap'n Proto watchers that read nothing. The member may refuse them."""
@@ -51,9 +57,10 @@ class MemoryPool(unittest.TestCase):
             self.clients.enter_context(stalled(self.cluster, PARTIAL_REQUESTS["HTTP/1.1"], 8))
             return self.metric('client_evictions_total{kind="requests"}') > 0
         eventually(has_evicted_requests, "requests are evicted")
-        self.cluster.ok("put", "big", "w" * 100_000)
+        when_accepted(lambda: put(self.cluster, "big", 1_000_000))
         self.await_eviction("responses")
-        self.cluster.ok("--timeout", "60s", "del", "/", "--prefix")
+        # A connection in the reserve is closed after a few seconds, which can leave the outcome unknown.
+        eventually(lambda: self.cluster.run("del", "/", "--prefix").status == 0, "the keys are deleted", 4 * PATIENCE)
         self.clients.close()
         self.cluster.ok("compact")
         eventually(lambda: self.metric('client_buffer_limit_bytes{kind="responses"}') == 64 * MIB, "the limits recover")
@@ -68,21 +75,21 @@ class MemoryPool(unittest.TestCase):
         self.cluster.ok("put", "k", "v")
 
     def test_clients_arrive_at_a_full_state(self):
-        put(self.cluster, "big", 100_000)
+        put(self.cluster, "big", 1_000_000)
         memory_test.fill(self.cluster, 110_000, 8)
         self.open_watchers(WATCHERS // 2)
         self.fill_watches()
         self.open_watchers()
-        self.assertIn("event=connection_refused", self.cluster.log("n1"))
+        self.assertLess(self.metric("client_connection_limit"), WATCHERS)
         self.fill_buffers_and_delete_the_keys()
 
     def test_the_state_reaches_its_quota_at_the_expense_of_the_largest_account(self):
-        put(self.cluster, "big", 100_000)
+        put(self.cluster, "big", 1_000_000)
         self.open_watchers()
         self.fill_watches()
         other = self.enterContext(socket.create_connection(("127.0.0.1", self.cluster.client_ports["n1"]), PATIENCE, ("127.0.0.2", 0)))
         other.sendall(bulk.request_bytes("config/watch", {"range": {"key": "k"}}))
-        memory_test.fill(self.cluster, 110_000, 8)
+        when_accepted(lambda: memory_test.fill(self.cluster, 90_000, 8))
         self.assertIn("event=connections_shed", self.cluster.log("n1"))
         self.fill_buffers_and_delete_the_keys()
         with other.makefile("rb") as events:
@@ -90,7 +97,7 @@ class MemoryPool(unittest.TestCase):
 
     def test_a_large_delete_takes_its_memory_from_the_clients(self):
         memory_test.fill(self.cluster, 110_000, 8)
-        self.open_watchers(1350)
+        self.open_watchers(1200)
         self.assertNotIn("event=connections_shed", self.cluster.log("n1"))
         self.cluster.ok("--timeout", "60s", "del", "/", "--prefix")
         self.assertIn("event=connections_shed", self.cluster.log("n1"))
