@@ -150,7 +150,6 @@ std::map<const rpc::Account*, std::size_t> ClientConnections::shed(std::size_t c
     const rpc::Account* account;
     std::size_t busier = 0;  // connections of the same account with a later request
   };
-  settle();
   std::vector<Ranked> ranked;
   for (const auto& [number, visit] : visits_) {
     const rpc::ClientRecord* const client = visit.record ? visit.record->client() : nullptr;
