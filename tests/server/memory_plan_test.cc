@@ -68,7 +68,7 @@ TEST_CASE("the state and all budgets together fit into the memory limit") {
   CHECK(left.connections >= use.connections);
   CHECK(left.watch_bytes >= plan.most.watch_bytes / 4);
   CHECK(left.request_bytes > 3 * limits::kMaxClientFrameBytes);
-  CHECK(32 * kMiB + plan.page_cache_bytes + state + std::max(state, plan.backlog_bytes) +
+  CHECK(32 * kMiB + plan.page_cache_bytes + state + std::max(750 * use.removals, plan.backlog_bytes) +
             use.connection_bytes + use.watch_bytes + left.request_bytes + left.response_bytes <=
         limit);
 }
