@@ -57,7 +57,7 @@ TEST_CASE("a watch delivers every change of its range from its first revision on
   CHECK(take(*from_start, 3) == std::vector<std::string>{"before", "1", ""});
 }
 
-TEST_CASE("a watch that is rejected as overloaded is retried at the same member") {
+TEST_CASE("a watch that is rejected as overloaded tries another member") {
   ManualTime time(2);
   Service& service = time.service;
   Client& client = time.connect(options_for(service));
@@ -67,7 +67,8 @@ TEST_CASE("a watch that is rejected as overloaded is retried at the same member"
   put(service, "/a", "1");
   CHECK(take(*watch, 1) == std::vector<std::string>{"1"});
   CHECK(service.calls("config.watch") == 4);
-  CHECK((service.calls_at(0, "config.watch") == 0 || service.calls_at(1, "config.watch") == 0));
+  CHECK(service.calls_at(0, "config.watch") > 0);
+  CHECK(service.calls_at(1, "config.watch") > 0);
 }
 
 TEST_CASE("a watch goes on at another member without loss or repetition") {
