@@ -27,10 +27,13 @@ class Failover(unittest.TestCase):
             proxies = {name: FaultProxy(port) for name, port in cluster.client_ports.items()}
             for proxy in proxies.values():
                 self.addCleanup(proxy.refuse)
+                proxy.stall_after("many/19999")
+            importing = cluster.spawn("import", file, "--no-discovery", endpoints=",".join(proxy.address for proxy in proxies.values()))
+            eventually(lambda: any(proxy.stall_marker is None for proxy in proxies.values()), "the dry run reaches the last key")
+            for proxy in proxies.values():
                 # The import writes 128 keys at a time. The response to its third write is withheld, and its fourth write cannot pass.
                 proxy.withhold_response("many/00300")
                 proxy.stall(lambda connection: b"many/004" in connection.pending_request)
-            importing = cluster.spawn("import", file, "--no-discovery", endpoints=",".join(proxy.address for proxy in proxies.values()))
 
             def written():
                 return len(cluster.ok("get", "many/", "--prefix", "--keys-only")["entries"])
