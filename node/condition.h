@@ -44,7 +44,8 @@ struct Facts {
   Duration backlog_age{0};    ///< how long the oldest of them has waited
   bool disputed = false;      ///< its state differs from others', and no majority has either
   Space space;
-  bool awaits_users = false;  ///< Options::initial_users may be missing from its state
+  bool awaits_users = false;                 ///< Options::initial_users may be missing from its state
+  std::uint64_t snapshot_missing_bytes = 0;  ///< the disk space to free before it can catch up
 };
 
 /// The conditions of a member, the gravest first; none: it does its part.

@@ -132,6 +132,7 @@ Facts Node::Impl::facts() const {
   facts.backlog_age = backlog_.age(machine_->applied(), now());
   facts.disputed = comparison_.is_disputed();
   facts.space = disk_.space();
+  facts.snapshot_missing_bytes = snapshot_space_.missing_bytes(machine_->applied());
   return facts;
 }
 

@@ -167,6 +167,7 @@ void Node::Impl::on_alarm() {
   check_memory();
   if (std::min(sender_.due(), log_sender_.due()) <= now()) run_sender();
   if (!shutdown_.has_begun() && !halted_) {
+    snapshot_space_.run(now(), machine_->applied());
     repair_.run(now());
     if (repair_.is_hopeless(now()))
       halt(options_.unrepairable, {Errc::kCorrupt, "no other member has replaced the damaged checkpoint"});
@@ -497,13 +498,14 @@ void Node::Impl::settle() {
   past_reads_.index().run();
   if (shutdown_.is_drained()) shutdown_.finish();
   Instant due = driver_.deadline();
-  for (Instant other :
-       {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(), watches_.due(),
-        membership_calls_.due(), log_sender_.due(), sender_.due(), disk_.due(), shutdown_.due(),
-        founding_wait_.due(), next_probe(), wall_clock_.due(),
-        shutdown_.has_begun() || halted_ ? kNever : std::min(checkpointer_.due(), repair_.due()),
-        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
-        retries_flush() ? now() + kRetryPause : kNever}) {
+  for (Instant other : {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(),
+                        watches_.due(), membership_calls_.due(), log_sender_.due(), sender_.due(),
+                        disk_.due(), shutdown_.due(), founding_wait_.due(), next_probe(), wall_clock_.due(),
+                        shutdown_.has_begun() || halted_
+                            ? kNever
+                            : std::min({checkpointer_.due(), repair_.due(), snapshot_space_.due()}),
+                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
+                        retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);
   }
   // An alarm that is too early stays, because on_alarm() sets the next alarm.

@@ -6,6 +6,7 @@
 #include "node/checkpoint/log_sender.h"
 #include "node/checkpoint/snapshot_receiver.h"
 #include "node/checkpoint/snapshot_sender.h"
+#include "node/checkpoint/snapshot_space.h"
 #include "node/disk_guard.h"
 #include "node/driver.h"
 #include "node/leader/first_commands.h"
@@ -101,9 +102,7 @@ class Node::Impl final : public DriverListener {
   void run_sender();
   std::optional<Index> needed_by_senders() const;
   void send_from_disk(MemberId to, Index previous, Term previous_term, std::vector<raft::Entry> entries);
-  void piece_answered(MemberId from, const raft::InstallReply& reply) override {
-    sender_.receive(now(), from, reply);
-  }
+  void piece_answered(MemberId from, const raft::InstallReply& reply) override;
   void piece_received(MemberId from, raft::InstallSnapshot piece) override;
   bool receive_for_repair(raft::Message& message);
   void grant_repair(MemberId member, const raft::Repair& request);
@@ -175,12 +174,15 @@ class Node::Impl final : public DriverListener {
   LogSender log_sender_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
+  SnapshotSpace snapshot_space_{options_.raft.election_timeout, driver_, ports_.checkpoint_store, receiver_,
+                                ports_.logging};
   CheckpointRepair repair_{{options_.raft.self, options_.raft.election_timeout, options_.snapshot_patience,
                             options_.raft.lacks_state, options_.repair_not_before},
                            *machine_,
                            driver_,
                            ports_.checkpoint_store,
                            receiver_,
+                           snapshot_space_,
                            ports_.logging};
   RepairGrants repair_grants_{options_.raft.election_timeout};
   DiskGuard disk_{options_, *machine_, driver_, sender_, repair_, shutdown_, ports_.logging};

@@ -46,6 +46,7 @@ bool Node::Impl::receive_for_repair(raft::Message& message) {
 
 void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
   if (machine_->feature_level() < state::level::kRepair) return;  // a member without a state cannot know that
+  if (request.step == raft::Repair::Step::kWanted && sender_.is_postponed(now(), member)) return;
   const bool is_damaged = ports_.checkpoint_store.is_damaged();
   if (const auto reply = repair_grants_.receive(now(), member, request, is_damaged))
     driver_.send(member, *reply);
@@ -62,7 +63,14 @@ void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
 
 void Node::Impl::piece_received(MemberId from, raft::InstallSnapshot piece) {
   if (shutdown_.has_begun() || halted_ || disk_.space().left != raft::DiskSpace::kEnough) return;
-  if (repair_.admit_piece(now(), piece.size)) receiver_.receive(from, std::move(piece));
+  if (!snapshot_space_.admit(now(), from, piece)) return repair_.does_not_fit(now());
+  repair_.extend_deadline(now());
+  receiver_.receive(from, std::move(piece));
+}
+
+void Node::Impl::piece_answered(MemberId from, const raft::InstallReply& reply) {
+  if (!reply.is_room_report()) return sender_.receive(now(), from, reply);
+  if (reply.next_offset < ports_.checkpoint_store.file_bytes()) sender_.postpone(now(), from);
 }
 
 /// During the installation the member still responds to heartbeats, and the old machine can still be read.

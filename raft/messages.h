@@ -102,6 +102,11 @@ struct InstallReply {
   Index index;                    ///< of the checkpoint
   std::uint64_t next_offset = 0;  ///< the first byte it lacks
   bool refused = false;           ///< it cannot take this checkpoint; try another, or later
+
+  /// The follower has disk space only for a snapshot of `bytes`. The report names no checkpoint, so leaders
+  /// below feature level 13 ignore it.
+  static InstallReply room_report(std::uint64_t bytes) { return {Index(), bytes, true}; }
+  bool is_room_report() const { return refused && !index; }
   friend bool operator==(const InstallReply&, const InstallReply&) = default;
 };
 

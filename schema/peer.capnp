@@ -174,7 +174,7 @@ struct InstallSnapshot {
 struct InstallReply {
   index @0 :UInt64;
   nextOffset @1 :UInt64;           # the first byte that the sender lacks
-  refused @2 :Bool;
+  refused @2 :Bool;                # with index 0, nextOffset is the sender's disk space for a snapshot
 }
 
 struct ReadIndexRequest { question @0 :UInt64; }

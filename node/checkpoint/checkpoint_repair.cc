@@ -40,7 +40,7 @@ void CheckpointRepair::member_connected(MemberId member, std::uint16_t feature_l
 
 /// The store reports its new checkpoint as intact before the node learns of the installation.
 bool CheckpointRepair::is_wanted(Instant now) const {
-  const bool can_start = (options_.lacks_state || store_.is_damaged()) && has_room_for(store_.size_bytes());
+  const bool can_start = (options_.lacks_state || store_.is_damaged()) && has_room();
   return (is_running() || can_start) && is_allowed() && now >= not_before_ &&
          driver_.own_disk_space() == raft::DiskSpace::kEnough;
 }
@@ -48,11 +48,9 @@ bool CheckpointRepair::is_wanted(Instant now) const {
 void CheckpointRepair::run(Instant now) {
   if (!is_essential()) {
     waiting_since_ = kNever;
-  } else if (is_running() || waiting_since_ == kNever) {
+  } else if (is_running() || awaits_space() || waiting_since_ == kNever) {
     waiting_since_ = now;
   }
-  // The file may be the cause of the shortage.
-  if (driver_.own_disk_space() != raft::DiskSpace::kEnough) receiver_.cancel("disk space is low");
   is_running() ? supervise(now) : report_room();
   if (!is_wanted(now) || driver_.role() == raft::Role::kLeader || refused_in_ == driver_.term()) {
     next_run_ = kNever;
@@ -76,20 +74,12 @@ void CheckpointRepair::supervise(Instant now) {
 }
 
 void CheckpointRepair::report_room() {
-  const bool lacks_room =
-      store_.is_damaged() && is_allowed() && has_source() && !has_room_for(store_.size_bytes());
+  const bool lacks_room = store_.is_damaged() && is_allowed() && has_source() && !has_room();
   if (std::exchange(lacks_room_, lacks_room) || !lacks_room) return;
   logging_.write(LogLevel::kWarn, "repair_postponed",
                  {{"reason", "a second checkpoint does not fit on the disk; free some space"},
                   {"needed_bytes", store_.size_bytes()},
                   {"available_bytes", store_.room_bytes()}});
-}
-
-bool CheckpointRepair::admit_piece(Instant now, std::uint64_t snapshot_bytes) {
-  extend_deadline(now);
-  if (!is_running() || !receiver_.is_idle() || has_room_for(snapshot_bytes)) return true;
-  fail(now, "the leader's snapshot does not fit on the disk; free some space");
-  return false;
 }
 
 void CheckpointRepair::ask(Instant now) {
@@ -128,9 +118,13 @@ void CheckpointRepair::installed(Instant now, Index index) {
 
 void CheckpointRepair::fail(Instant now, const char* reason) {
   if (!is_running()) return;
-  ++failures_;
-  logging_.write(LogLevel::kWarn, "repair_failed",
-                 {{"reason", reason}, {"attempts_left", kMaxFailures - failures_}});
+  if (awaits_space()) {
+    logging_.write(LogLevel::kWarn, "repair_postponed", {{"reason", reason}});
+  } else {
+    ++failures_;
+    logging_.write(LogLevel::kWarn, "repair_failed",
+                   {{"reason", reason}, {"attempts_left", kMaxFailures - failures_}});
+  }
   not_before_ = now + options_.patience;
   end();
 }

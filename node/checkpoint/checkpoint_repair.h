@@ -9,6 +9,7 @@
 #include "base/logging.h"
 #include "base/time.h"
 #include "node/checkpoint/snapshot_receiver.h"
+#include "node/checkpoint/snapshot_space.h"
 #include "node/driver.h"
 #include "node/ports/checkpoint_store.h"
 #include "raft/messages.h"
@@ -25,7 +26,8 @@
 ///
 /// The member keeps its log, term and vote, and continues to store entries. Both sides repeat their messages,
 /// and give up when the other side is silent. A member that still works asks only if a second
-/// checkpoint fits on its disk. An attempt consists of one transfer.
+/// checkpoint fits on its disk. An attempt consists of one transfer. A member that cannot continue without
+/// a repair waits for disk space without a limit, because an exit would only cost the cluster its vote.
 /// Ref: docs/internals/design.md#repair
 namespace holdfast::node {
 
@@ -45,12 +47,14 @@ class CheckpointRepair {
   static constexpr Duration kRepairInterval = std::chrono::hours(24);
 
   CheckpointRepair(Options options, const state::Machine& machine, Driver& driver,
-                   const CheckpointStore& store, SnapshotReceiver& receiver, LogSink& logging)
+                   const CheckpointStore& store, SnapshotReceiver& receiver, const SnapshotSpace& space,
+                   LogSink& logging)
       : options_(options),
         machine_(machine),
         driver_(driver),
         store_(store),
         receiver_(receiver),
+        space_(space),
         logging_(logging),
         not_before_(options.not_before) {}
 
@@ -79,9 +83,11 @@ class CheckpointRepair {
   bool takes(const raft::Snapshot& snapshot) const {
     return is_running() && snapshot.index > applied() && driver_.has_committed(snapshot);
   }
-  /// A piece of any snapshot has arrived. Returns: false if the repair has failed, because the snapshot does
-  /// not fit on the disk.
-  bool admit_piece(Instant now, std::uint64_t snapshot_bytes);
+  /// A piece of any snapshot has arrived.
+  void extend_deadline(Instant now) { deadline_ = now + kPatienceFactor * options_.patience; }
+  void does_not_fit(Instant now) {
+    fail(now, "the leader's snapshot does not fit on the disk; free some space");
+  }
   /// Of any snapshot.
   void installed(Instant now, Index index);
   void not_installed(Instant now) { fail(now, "the snapshot was not installed"); }
@@ -93,12 +99,12 @@ class CheckpointRepair {
   bool is_allowed() const;
   bool has_source() const;
   bool is_essential() const { return options_.lacks_state || store_.is_unwritable(); }
-  bool has_room_for(std::uint64_t bytes) const { return is_essential() || bytes <= store_.room_bytes(); }
+  bool has_room() const { return is_essential() || store_.size_bytes() <= store_.room_bytes(); }
+  bool awaits_space() const { return is_essential() && space_.is_short(); }
   bool is_wanted(Instant now) const;
   std::uint64_t transfers() const { return receiver_.transfers() - transfers_at_grant_; }
   void supervise(Instant now);
   void report_room();
-  void extend_deadline(Instant now) { deadline_ = now + kPatienceFactor * options_.patience; }
   void ask(Instant now);
   void fail(Instant now, const char* reason);
   void end();
@@ -108,6 +114,7 @@ class CheckpointRepair {
   Driver& driver_;
   const CheckpointStore& store_;
   SnapshotReceiver& receiver_;
+  const SnapshotSpace& space_;
   LogSink& logging_;
 
   std::optional<Term> term_;  // of the leader that has granted the running repair

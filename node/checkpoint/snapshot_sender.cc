@@ -7,6 +7,9 @@ namespace holdfast::node {
 
 namespace {
 
+// In units of ask_again, so that a lost or late report costs no copy of the checkpoint.
+constexpr int kRoomReportLifetime = 4;
+
 bool needs_checkpoint(const raft::FollowerStatus& follower) {
   return follower.pace == raft::Pace::kNeedsSnapshot;
 }
@@ -66,7 +69,8 @@ void SnapshotSender::begin(Instant now, const std::vector<raft::FollowerStatus>&
       if (now < rests->second) continue;
       resting_.erase(rests);
     }
-    if (follower.last_heard + options_.silence < now || has_installed(follower, file_)) {
+    const bool lacks_space = follower.space != raft::DiskSpace::kEnough || is_postponed(now, follower.id);
+    if (lacks_space || follower.last_heard + options_.silence < now || has_installed(follower, file_)) {
       waiting_ = true;
       continue;
     }
@@ -125,6 +129,17 @@ void SnapshotSender::receive(Instant now, MemberId from, const raft::InstallRepl
   pump(from, transfer);
 }
 
+void SnapshotSender::postpone(Instant now, MemberId member) {
+  postponed_until_[member] = now + kRoomReportLifetime * options_.ask_again;
+  // The reports replace the fixed pause after a refusal.
+  if (const auto rests = resting_.find(member); rests != resting_.end()) rests->second = now;
+}
+
+bool SnapshotSender::is_postponed(Instant now, MemberId member) const {
+  const auto found = postponed_until_.find(member);
+  return found != postponed_until_.end() && now < found->second;
+}
+
 void SnapshotSender::connected(Instant now, MemberId member) {
   auto found = transfers_.find(member);
   if (found == transfers_.end() || !file_) return;
@@ -136,6 +151,7 @@ void SnapshotSender::connected(Instant now, MemberId member) {
 void SnapshotSender::stop() {
   transfers_.clear();
   resting_.clear();
+  postponed_until_.clear();
   waiting_ = false;
   next_look_ = kNever;
   release_if_idle();

@@ -52,6 +52,10 @@ class SnapshotSender {
   /// the newest durable checkpoint stands. Cheap if nothing is to be done.
   void run(Instant now, const std::vector<raft::FollowerStatus>& followers, Index newest_checkpoint);
   void receive(Instant now, MemberId from, const raft::InstallReply& reply);
+  /// The checkpoint does not fit on the member's disk. No transfer begins while this call is repeated at
+  /// intervals of `ask_again`.
+  void postpone(Instant now, MemberId member);
+  bool is_postponed(Instant now, MemberId member) const;
   /// Its connection was made anew.
   void connected(Instant now, MemberId member);
   /// This member does not lead any more.
@@ -109,7 +113,8 @@ class SnapshotSender {
   // Owned by the loop.
   std::map<MemberId, Transfer> transfers_;
   std::map<MemberId, Instant> resting_;  // dropped; not begun with before that
-  bool waiting_ = false;                 // somebody needs one, but was not heard of lately
+  std::map<MemberId, Instant> postponed_until_;
+  bool waiting_ = false;  // a follower needs a snapshot, but is silent or lacks the disk space
   Instant next_look_ = kNever;
   bool making_ = false;
   bool make_failed_ = false;

@@ -81,6 +81,8 @@ class CheckpointStore {
   /// What can be written before disk space is low, and the size of the checkpoint. Both may be a second old.
   virtual std::uint64_t room_bytes() const { return UINT64_MAX; }
   virtual std::uint64_t size_bytes() const { return 0; }
+  /// With unused pages: the size of a snapshot.
+  virtual std::uint64_t file_bytes() const { return size_bytes(); }
   /// The claim of a checkpoint to the disk space that is kept for the log.
   enum class Priority {
     kLow,     ///< none
