@@ -80,8 +80,7 @@ void Driver::apply_slice() {
   bool announced = false;
   for (; applied < kApplySlice && may_apply_next(); ++applied) {
     announced = announce_long_work();
-    if (announced || (committed_.front().index == announced_long_work_ && ports_.loop.now() < delayed_until_))
-      break;
+    if (announced) break;
     raft::Entry entry = std::move(committed_.front());
     committed_.pop_front();
     log_times_.applying(entry.index);
@@ -109,12 +108,6 @@ bool Driver::announce_long_work() {
   announced_long_work_ = next.index;
   carry_out(step(raft::LongWork{time}));
   return true;
-}
-
-void Driver::delay_next(Duration delay) {
-  if (delay == Duration(0)) return;
-  announced_long_work_ = committed_.front().index;
-  delayed_until_ = ports_.loop.now() + delay;
 }
 
 void Driver::post_slice(void (Loop::*later)(Callback<void()>)) {

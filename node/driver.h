@@ -88,8 +88,6 @@ class Driver {
   void hold_applying(bool on);
   /// The same while this member waits for a checkpoint that is newer than its state.
   void hold_for_repair(bool on);
-  /// For time_to_apply(): the entry waits briefly, while the loop keeps turning.
-  void delay_next(Duration delay);
 
   // A checkpoint from the leader, see raft::BeginInstall.
   bool begin_install(const raft::Snapshot& snapshot);
@@ -159,8 +157,7 @@ class Driver {
   bool applying_ = false;
   bool is_commit_urgent_ = false;
   bool slice_posted_ = false;
-  Index announced_long_work_;               // of the newest such entry
-  Instant delayed_until_ = Instant::min();  // for that entry
+  Index announced_long_work_;  // of the newest such entry
   Lifetime lifetime_;
 };
 

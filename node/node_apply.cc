@@ -26,10 +26,7 @@ constexpr std::size_t kManyEvents = 256;
 
 Duration Node::Impl::time_to_apply(const raft::Entry& entry) {
   if (entry.kind != raft::EntryKind::kCommand || halted_) return Duration(0);
-  const std::size_t removals = state::count_removals(entry.payload, *machine_);
-  if (removals >= kManyEvents && options_.prepare_removal)
-    driver_.delay_next(options_.prepare_removal(removals));
-  const Duration time = kTimePerRemoval * removals;
+  const Duration time = kTimePerRemoval * state::count_removals(entry.payload, *machine_);
   if (time < options_.raft.election_timeout / 4) return Duration(0);
   duties_.long_work_begins(now());
   return time;
@@ -89,34 +86,33 @@ state::Applied Node::Impl::apply_command(const raft::Entry& entry) {
   return applied;
 }
 
-void Node::Impl::publish(const std::vector<state::Event>& events) {
+void Node::Impl::publish(const state::Events& events) {
   watches_.on_events(events);
   changes_.on_events(events);
   if (events.size() >= kManyEvents) static_cast<void>(now());
-  for (const state::Event& event : events) {
-    reporter_.count(event);
-    if (const auto* const edit = std::get_if<catalog::Change>(&event);
-        edit != nullptr && edit->ended_session && lease_clock_.counting() &&
+  reporter_.count(events);
+  for (const catalog::Change& edit : events.topics) {
+    if (edit.ended_session && lease_clock_.counting() &&
         !HOLDFAST_SEEDED_BUG(invalidated_session_is_renewed)) {
       // No proposal announced this end.
-      lease_clock_.end_proposed(edit->ended_session);
-      lease_clock_.end_decided(edit->ended_session, machine_->leases());
+      lease_clock_.end_proposed(edit.ended_session);
+      lease_clock_.end_decided(edit.ended_session, machine_->leases());
     }
-    const auto* const change = std::get_if<lock::Change>(&event);
-    if (!change) continue;
-    if (change->type == lock::ChangeType::kUnlocked && is_serving_leader_) {
-      lease_clock_.stop_renewals(change->lease);
+  }
+  for (const lock::Change& change : events.claims) {
+    if (change.type == lock::ChangeType::kUnlocked && is_serving_leader_) {
+      lease_clock_.stop_renewals(change.lease);
       ports_.logging.write(LogLevel::kWarn, "unlocked",
-                           {{"lock", change->lock},
-                            {"token", change->token},
-                            {"owner", change->owner},
-                            {"by", change->by},
-                            {"why", change->text}});
+                           {{"lock", change.lock},
+                            {"token", change.token},
+                            {"owner", change.owner},
+                            {"by", change.by},
+                            {"why", change.text}});
     }
-    grants_.on_change(*change);
+    grants_.on_change(change);
     // The new holder may watch its claims on a follower, and the lock is idle until that member reports it.
-    const bool is_handover = change->ends_wait && change->token;
-    if (is_handover && is_serving_leader_ && lock::claim_group_of(change->attempt) != 0)
+    const bool is_handover = change.ends_wait && change.token;
+    if (is_handover && is_serving_leader_ && lock::claim_group_of(change.attempt) != 0)
       driver_.announce_commit();
   }
 }

@@ -63,9 +63,6 @@ struct Options {
   /// Returns the instant until which this member may have unread renewals because it is overloaded. Leases
   /// get a grace period until then: see LeaseClock::to_end(). Empty: the member is never overloaded.
   std::function<Instant(Instant now)> busy_until;
-  /// Called before a command removes this many items, which temporarily needs memory. Returns: how long the
-  /// command must wait while the owner frees that memory. May be empty.
-  std::function<Duration(std::size_t removals)> prepare_removal;
   /// Returns: the memory that clients leave for the second state while a snapshot is installed.
   std::function<std::uint64_t()> spare_memory = [] { return UINT64_MAX; };
   Bounds bounds;

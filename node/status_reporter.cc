@@ -103,18 +103,16 @@ void StatusReporter::report_quorum(std::optional<Duration> leaderless, Duration 
   }
 }
 
-void StatusReporter::count(const state::Event& event) {
-  if (const auto* key = std::get_if<config::Change>(&event)) {
-    return (key->is_put() ? counters_.puts : counters_.deletes).add();
-  }
-  const auto* const change = std::get_if<lock::Change>(&event);
-  if (std::holds_alternative<registry::Change>(event)) counters_.service_changes.add();
-  if (!change) return;
-  if (change->type == lock::ChangeType::kGranted) {
-    counters_.locks_granted.add();
-    counters_.lock_waits.add(change->lasted);
-  } else if (change->type == lock::ChangeType::kReleased) {
-    counters_.lock_holds.add(change->lasted);
+void StatusReporter::count(const state::Events& events) {
+  for (const config::Change& key : events.keys) (key.is_put() ? counters_.puts : counters_.deletes).add();
+  counters_.service_changes.add(events.instances.size());
+  for (const lock::Change& change : events.claims) {
+    if (change.type == lock::ChangeType::kGranted) {
+      counters_.locks_granted.add();
+      counters_.lock_waits.add(change.lasted);
+    } else if (change.type == lock::ChangeType::kReleased) {
+      counters_.lock_holds.add(change.lasted);
+    }
   }
 }
 

@@ -25,7 +25,7 @@ class StatusReporter {
   void report_waiting();
   /// Logs when the member has had no leader for longer than an election takes, and when that ends.
   void report_quorum(std::optional<Duration> leaderless, Duration election_timeout);
-  void count(const state::Event& event);
+  void count(const state::Events& events);
 
  private:
   const Driver& driver_;

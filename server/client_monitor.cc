@@ -10,13 +10,10 @@ namespace {
 
 constexpr std::chrono::seconds kAccountUpdateInterval{1};
 constexpr std::chrono::seconds kClosedLogInterval{10};
-// Enough for the checkpoint that frees the memory of a removal.
-constexpr std::chrono::seconds kRemovalTime{5};
 
 }  // namespace
 
 void ClientMonitor::check(Instant now) {
-  if (now >= removal_end_) removals_ = 0;
   divide_pool();
   if (context_.overload.excess_connections() > 0) make_room(now);
   if (now >= next_update_) {
@@ -28,17 +25,8 @@ void ClientMonitor::check(Instant now) {
   context_.accounts.advance(now);
 }
 
-bool ClientMonitor::reserve_for_removal(std::size_t removals, Instant now) {
-  if (removals < removals_) return false;
-  removals_ = removals;
-  removal_end_ = now + kRemovalTime;
-  divide_pool();
-  const auto is_exceeded = [](const rpc::BufferUse& use) { return use.used_bytes > use.limit_bytes; };
-  return connections_.size() > count_.capacity() || std::ranges::any_of(buffers_.use(), is_exceeded);
-}
-
 MemoryInUse ClientMonitor::memory_in_use() const {
-  return {state::full_memory_bytes(context_.node.machine().tables()), removals_, connections_.size(),
+  return {state::full_memory_bytes(context_.node.machine().tables()), connections_.size(),
           connections_.memory_bytes(), context_.watch_budget.used_bytes()};
 }
 

@@ -28,9 +28,6 @@ class ClientMonitor {
   /// Call this several times per second, outside of any connection's code.
   void check(Instant now);
 
-  /// Takes the memory for a removal from the pool. Returns: whether check() must free some of it first.
-  bool reserve_for_removal(std::size_t removals, Instant now);
-
   MemoryInUse memory_in_use() const;
   const Counter& closed_connections() const { return closed_; }
 
@@ -49,8 +46,6 @@ class ClientMonitor {
   LogSink& logging_;
   Instant next_update_ = Instant::min();
   std::map<Cause, Instant> next_log_lines_;
-  std::size_t removals_ = 0;  // of the largest recent command
-  Instant removal_end_ = Instant::min();
   Counter closed_;
 };
 

@@ -10,16 +10,8 @@ namespace holdfast::server {
 namespace {
 
 constexpr milliseconds kLoadSampleInterval{200};
-// A closed connection frees its memory over the following turns of the loop.
-constexpr milliseconds kTimeToCloseConnections{150};
 
 }  // namespace
-
-Duration LoadMonitor::prepare_removal(std::size_t removals) {
-  if (!accounts_.reserve_for_removal(removals, loop_.now())) return Duration(0);
-  alarm_.set_after({}, [this] { sample(); });
-  return kTimeToCloseConnections;
-}
 
 void LoadMonitor::sample() {
   const Instant now = loop_.now();

@@ -28,8 +28,6 @@ class LoadMonitor {
         accounts_(accounts) {}
 
   void start() { sample(); }
-  /// See node::Options::prepare_removal.
-  Duration prepare_removal(std::size_t removals);
 
  private:
   void sample();

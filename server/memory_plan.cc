@@ -31,17 +31,14 @@ constexpr Portion kResponsePortion{8, 2 * limits::kMaxAnswerFrameBytes, 512 * kM
 
 // The largest JSON request is three times as long as the largest message.
 constexpr std::size_t kMinRequestFrames = 4;
-constexpr std::uint64_t kBytesPerRemoval = 750;
 constexpr std::size_t kGuaranteeDivisor = 4;
 // A smaller pool would not even hold the guaranteed parts of the budgets.
 constexpr std::uint64_t kMinPoolBytes = 64 * kMiB;
 
 std::uint64_t left_after(std::uint64_t bytes, std::uint64_t taken) { return bytes - std::min(bytes, taken); }
 
-/// A removal fills the backlog, but cannot be limited to it.
 std::uint64_t pool_bytes(const MemoryPlan& plan, const MemoryInUse& use) {
-  const std::uint64_t for_state =
-      use.state_bytes + std::max(plan.backlog_bytes, use.removals * kBytesPerRemoval);
+  const std::uint64_t for_state = use.state_bytes + plan.backlog_bytes;
   return std::max(left_after(plan.budget.usable_bytes, kProgramBytes + plan.page_cache_bytes + for_state),
                   kMinPoolBytes);
 }

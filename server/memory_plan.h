@@ -25,7 +25,6 @@ struct ClientLimits {
 /// The estimated memory in use. It excludes the clients' buffers, which get only what the others leave.
 struct MemoryInUse {
   std::uint64_t state_bytes = 0;  ///< with the large values counted in full
-  std::size_t removals = 0;       ///< items that are being removed, which take memory until a checkpoint
   std::size_t connections = 0;
   std::size_t connection_bytes = 0;
   std::size_t watch_bytes = 0;

@@ -230,9 +230,6 @@ void Server::add_callbacks(node::Options& node_options) {
   node_options.busy_until = [this](Instant now) {
     return api_server_ ? api_server_->protocols().overload.busy_until(now) : now;
   };
-  node_options.prepare_removal = [this](std::size_t removals) {
-    return load_monitor_ ? load_monitor_->prepare_removal(removals) : Duration(0);
-  };
   node_options.spare_memory = [this] {
     return client_monitor_ ? spare_bytes(memory_, client_monitor_->memory_in_use()) : UINT64_MAX;
   };

@@ -7,7 +7,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "base/blob.h"
@@ -24,8 +23,17 @@
 /// without a gap.
 namespace holdfast::state {
 
-/// A change that somebody may be watching.
-using Event = std::variant<config::Change, registry::Change, lock::Change, catalog::Change>;
+/// The changes of one command, which watchers receive. Each kind is in the order in which it happened. The
+/// kinds are separate because a command can change a million keys, and the other changes are far larger.
+struct Events {
+  std::vector<config::Change> keys;
+  std::vector<registry::Change> instances;
+  std::vector<lock::Change> claims;
+  std::vector<catalog::Change> topics;
+
+  std::size_t size() const { return keys.size() + instances.size() + claims.size() + topics.size(); }
+  bool empty() const { return keys.empty() && instances.empty() && claims.empty() && topics.empty(); }
+};
 
 /// The deletions that stand for a range of keys: the position of each in its pack, and the end of its range.
 using RangeEnds = std::map<std::size_t, std::string>;

@@ -67,13 +67,13 @@ Applied Machine::apply(Index index, const Blob& bytes) {
     } else {
       applied.compare = std::holds_alternative<CompareStates>(command->operation);
       applied.reply = machine.run(*command);
-      applied.events = machine.publish();
+      machine.publish(applied.events);
     }
   }
   machine.digest.add(index.value());
   machine.digest.add(bytes.view());
   machine.digest.add(applied.reply);
-  for (const Event& event : applied.events) machine.digest.add(event);
+  machine.digest.add(applied.events);
   return applied;
 }
 
@@ -127,9 +127,8 @@ void Machine::Impl::limit_versions() {
   }
 }
 
-std::vector<Event> Machine::Impl::publish() {
-  std::vector<Event> events;
-  events.reserve(config_changes.size() + registry_changes.size() + lock_changes.size());
+/// Requires: `events` is empty.
+void Machine::Impl::publish(Events& events) {
   revision = left_at();
   if (!config_changes.empty()) config_revision = revision;
   for (const config::Change& change : config_changes) {
@@ -141,20 +140,11 @@ std::vector<Event> Machine::Impl::publish() {
   leave_out_what_is_too_large();
   if (feature_level >= level::kSecondRelease) history_marks.append(config_changes, time);
   limit_versions();
-  for (config::Change& change : config_changes) {
-    history.append(change);
-    events.emplace_back(std::move(change));
-  }
-  for (registry::Change& change : registry_changes) events.emplace_back(std::move(change));
-  for (lock::Change& change : lock_changes) events.emplace_back(std::move(change));
-  constexpr std::size_t kMaxKeptChanges = 4096;  // one delete can make a million
-  config_changes.clear();
-  if (config_changes.capacity() > kMaxKeptChanges) config_changes.shrink_to_fit();
-  registry_changes.clear();
-  for (catalog::Change& change : catalog_changes) events.emplace_back(std::move(change));
-  lock_changes.clear();
-  catalog_changes.clear();
-  return events;
+  for (const config::Change& change : config_changes) history.append(change);
+  events.keys.swap(config_changes);
+  events.instances.swap(registry_changes);
+  events.claims.swap(lock_changes);
+  events.topics.swap(catalog_changes);
 }
 
 }  // namespace holdfast::state

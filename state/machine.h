@@ -31,7 +31,7 @@ namespace holdfast::state {
 /// nothing.
 struct Applied {
   Reply reply;
-  std::vector<Event> events;  ///< all at one revision, in the order in which they happened
+  Events events;  ///< all at one revision
   bool fresh = true;
   bool compare = false;  ///< it was CompareStates: the digest is to be told as of here
   /// Set if a newer version wrote the command: nothing was applied, and this member must not go on, for what

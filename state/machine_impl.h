@@ -27,7 +27,7 @@ class Machine::Impl : public Tables {
   const std::uint16_t supported;
 
   Reply run(Command& command);
-  std::vector<Event> publish();
+  void publish(Events& events);
   void leave_out_what_is_too_large();
   void limit_versions();
   void forget_all_but(const std::vector<MemberId>& everybody);

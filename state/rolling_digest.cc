@@ -1,5 +1,7 @@
 #include "state/rolling_digest.h"
 
+#include <algorithm>
+
 namespace holdfast::state {
 
 namespace {
@@ -111,6 +113,11 @@ void RollingDigest::add(const Reply& reply) {
   }
 }
 
-void RollingDigest::add(const Event& event) { std::visit(Adder{*this}, event); }
+void RollingDigest::add(const Events& events) {
+  std::ranges::for_each(events.keys, Adder{*this});
+  std::ranges::for_each(events.instances, Adder{*this});
+  std::ranges::for_each(events.claims, Adder{*this});
+  std::ranges::for_each(events.topics, Adder{*this});
+}
 
 }  // namespace holdfast::state

@@ -36,7 +36,7 @@ class RollingDigest {
     add(rest);
   }
   void add(const Reply& reply);
-  void add(const Event& event);
+  void add(const Events& events);
 
   std::uint64_t value() const { return value_; }
 

@@ -177,24 +177,22 @@ void ChangeTracker::wake_catalog(const registry::Change& change, Revision revisi
     make_due(std::get<Id>(*next++));
 }
 
-void ChangeTracker::on_events(const std::vector<state::Event>& events) {
+void ChangeTracker::on_events(const state::Events& events) {
   const Revision revision = machine_.revision();
-  for (const state::Event& event : events) {
-    if (const auto* const key = std::get_if<config::Change>(&event)) {
-      record(*key, revision);
-    } else if (const auto* const instance = std::get_if<registry::Change>(&event)) {
-      record(Subject::Kind::kServices, instance->service, revision);
-      if (catalog_subscriptions_ > 0 && !instance->is_of_catalog) wake_catalog(*instance, revision);
-    } else if (const auto* const edit = std::get_if<catalog::Change>(&event)) {
-      wake(Subject::Kind::kCatalog, edit->topic, revision);
-      // The view of all checks also contains the services, including those without checks.
-      if (edit->topic == catalog::topic_key(catalog::Topic::kServiceNames))
-        wake(Subject::Kind::kCatalog, catalog::topic_key(catalog::Topic::kChecks), revision);
-    } else {
-      const auto& claim = std::get<lock::Change>(event);
-      record(Subject::Kind::kLocks, claim.lock, revision);
-      if (claim.token) record(Subject::Kind::kLockHolders, claim.lock, revision);
-    }
+  for (const config::Change& key : events.keys) record(key, revision);
+  for (const registry::Change& instance : events.instances) {
+    record(Subject::Kind::kServices, instance.service, revision);
+    if (catalog_subscriptions_ > 0 && !instance.is_of_catalog) wake_catalog(instance, revision);
+  }
+  for (const lock::Change& claim : events.claims) {
+    record(Subject::Kind::kLocks, claim.lock, revision);
+    if (claim.token) record(Subject::Kind::kLockHolders, claim.lock, revision);
+  }
+  for (const catalog::Change& edit : events.topics) {
+    wake(Subject::Kind::kCatalog, edit.topic, revision);
+    // The view of all checks also contains the services, including those without checks.
+    if (edit.topic == catalog::topic_key(catalog::Topic::kServiceNames))
+      wake(Subject::Kind::kCatalog, catalog::topic_key(catalog::Topic::kChecks), revision);
   }
   if (!due_.empty()) notify_due();
 }

@@ -53,7 +53,7 @@ class ChangeTracker {
 
   // --- From the node ---
   /// Records the events of the command that was just applied.
-  void on_events(const std::vector<state::Event>& events);
+  void on_events(const state::Events& events);
   /// The state changed without events, by a snapshot or a restore. Notifies all subscribers.
   void reset();
 

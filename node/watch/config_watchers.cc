@@ -158,27 +158,24 @@ ConfigBatch ConfigWatchers::take(WatchId id, std::size_t most_bytes, Instant now
   return batch;
 }
 
-void ConfigWatchers::on_events(const std::vector<state::Event>& events) {
+void ConfigWatchers::on_events(const state::Events& events) {
   std::vector<WatchId> overfull;
   std::size_t matches_left = kMatchesPerCommand;
-  for (const state::Event& event : events) {
-    const auto* change = std::get_if<config::Change>(&event);
-    if (!change) continue;
+  for (const config::Change& change : events.keys) {
     matches_left += kMatchesPerChange;
-    following_.for_each(change->key(), [&](WatchId id) {
+    following_.for_each(change.key(), [&](WatchId id) {
       Watcher& watcher = watchers_.at(id);
-      if (std::exchange(watcher.matched_at, change->revision()) == change->revision()) {
+      if (std::exchange(watcher.matched_at, change.revision()) == change.revision()) {
         if (matches_left == 0) return overfull.push_back(id);
         --matches_left;
       }
-      if (change->revision() < watcher.next || !watcher.wanted.wants(*change)) return;
+      if (change.revision() < watcher.next || !watcher.wanted.wants(change)) return;
       if (watcher.queue.empty()) notify_(id);
-      watcher.queue.add(*change, watcher.wanted.previous);
-      if (must_fall_behind(watcher, *change)) overfull.push_back(id);
+      watcher.queue.add(change, watcher.wanted.previous);
+      if (must_fall_behind(watcher, change)) overfull.push_back(id);
     });
     // At once: a command may change a million keys, and thousands may watch them all.
-    for (const WatchId id : std::exchange(overfull, {}))
-      fall_behind(id, watchers_.at(id), change->revision());
+    for (const WatchId id : std::exchange(overfull, {})) fall_behind(id, watchers_.at(id), change.revision());
   }
 }
 

@@ -45,7 +45,7 @@ class ConfigWatchers {
   ConfigBatch take(WatchId id, std::size_t most_bytes, Instant now);
   Revision position(WatchId id) const { return position(watchers_.at(id)); }
   /// All of one revision, in order.
-  void on_events(const std::vector<state::Event>& events);
+  void on_events(const state::Events& events);
   /// As WatchHub::replaced: nobody follows any more; each catches up from its own place, or ends if that was
   /// compacted.
   void replaced(Revision before);

@@ -156,12 +156,10 @@ Instant WatchHub::due() const { return impl_->config().due(); }
 
 void WatchHub::run() { impl_->config().run(impl_->now()); }
 
-void WatchHub::on_events(const std::vector<state::Event>& events) {
+void WatchHub::on_events(const state::Events& events) {
   impl_->config().on_events(events);
-  for (const state::Event& event : events) {
-    if (const auto* change = std::get_if<registry::Change>(&event)) impl_->registry().on_change(*change);
-    if (const auto* change = std::get_if<lock::Change>(&event)) impl_->claims().on_change(*change);
-  }
+  for (const registry::Change& change : events.instances) impl_->registry().on_change(change);
+  for (const lock::Change& change : events.claims) impl_->claims().on_change(change);
 }
 
 }  // namespace holdfast::node

@@ -53,12 +53,11 @@ class MemoryPool(PoolCase):
         eventually(lambda: self.metric("watches") < 100, "the other watchers are evicted", 4 * PATIENCE)
         self.cluster.ok("put", "k", "v")
 
-    def test_a_large_delete_takes_its_memory_from_the_clients(self):
+    def test_a_large_delete_closes_no_connection(self):
         memory_test.fill(self.cluster, 110_000, 8)
         self.open_watchers(1200)
-        self.assertNotIn("event=connections_shed", self.cluster.log("n1"))
         self.cluster.ok("--timeout", "60s", "del", "/", "--prefix")
-        self.assertIn("event=connections_shed", self.cluster.log("n1"))
+        self.assertNotIn("event=connections_shed", self.cluster.log("n1"))
 
 
 if __name__ == "__main__":

@@ -78,8 +78,9 @@ TEST_CASE_METHOD(WatchedService, "service watchers of any speed receive only wha
 TEST_CASE("recording changes of instances does not cost more with more watchers") {
   const auto prepare = [](std::size_t watchers) {
     const auto service = std::make_shared<WatchedService>();
-    std::vector<state::Event> events;
-    for (int i = 0; i < 2000; ++i) events.push_back(service->place(std::to_string(i)).events.at(0));
+    state::Events events;
+    for (int i = 0; i < 2000; ++i)
+      events.instances.push_back(service->place(std::to_string(i)).events.instances.at(0));
     for (std::size_t i = 0; i < watchers; ++i) {
       REQUIRE(
           service->hub.take_registry(service->hub.open_registry("web", service->sink), kUnlimited).complete);

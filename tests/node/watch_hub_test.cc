@@ -320,8 +320,8 @@ TEST_CASE_METHOD(Fixture, "a registry watcher that takes nothing remembers no in
   instance.id = "told";
   apply(state::RegisterInstance{"web", instance});
   RegistryWatchers watchers(machine, [](WatchId) {});
-  auto hear = [&](const std::vector<state::Event>& events) {
-    for (const state::Event& event : events) watchers.on_change(std::get<registry::Change>(event));
+  auto hear = [&](const state::Events& events) {
+    for (const registry::Change& change : events.instances) watchers.on_change(change);
   };
   watchers.open(1, {"web"});
   watchers.open(2, {});

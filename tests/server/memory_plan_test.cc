@@ -61,26 +61,22 @@ TEST_CASE("the state and all budgets together fit into the memory limit") {
   const std::uint64_t limit = GENERATE(1024U, 4096U) * kMiB;
   const MemoryPlan plan = plan_for(limit);
   const std::uint64_t state = plan.budget.limit.quota_bytes / 100 * GENERATE(0U, 50U, 100U);
-  MemoryInUse use = connected(1, {state, state / 750});
+  MemoryInUse use = connected(1, {state});
   use = connected(client_limits(plan, use).connections, use);
   use.watch_bytes = client_limits(plan, use).watch_bytes;
   const ClientLimits left = client_limits(plan, use);
   CHECK(left.connections >= use.connections);
   CHECK(left.watch_bytes >= plan.most.watch_bytes / 4);
   CHECK(left.request_bytes > 3 * limits::kMaxClientFrameBytes);
-  CHECK(32 * kMiB + plan.page_cache_bytes + state + std::max(750 * use.removals, plan.backlog_bytes) +
-            use.connection_bytes + use.watch_bytes + left.request_bytes + left.response_bytes <=
+  CHECK(32 * kMiB + plan.page_cache_bytes + state + plan.backlog_bytes + use.connection_bytes +
+            use.watch_bytes + left.request_bytes + left.response_bytes <=
         limit);
 }
 
-TEST_CASE("a full state leaves room for a fleet, except during a large removal") {
+TEST_CASE("a full state leaves room for a fleet") {
   const MemoryPlan plan = plan_for(1024 * kMiB);
-  MemoryInUse use = connected(12'000, {plan.budget.limit.quota_bytes});
+  const MemoryInUse use = connected(12'000, {plan.budget.limit.quota_bytes});
   CHECK(client_limits(plan, use).connections >= use.connections);
-  use.removals = 100'000;
-  CHECK(client_limits(plan, use).connections >= use.connections);
-  use.removals = 500'000;
-  CHECK(client_limits(plan, use).connections < use.connections / 2);
 }
 
 TEST_CASE("connections are outside the pool if the operator configures both their number and the memory") {

@@ -14,9 +14,8 @@ namespace {
 void apply(state::Machine& machine, const raft::Entry& entry, std::vector<config::Change>& changes) {
   if (entry.membership) return machine.apply_membership(entry.index, raft::all_members(*entry.membership));
   if (entry.kind != raft::EntryKind::kCommand) return machine.skip(entry.index);
-  for (const state::Event& event : machine.apply(entry.index, entry.payload).events) {
-    if (const auto* change = std::get_if<config::Change>(&event)) changes.push_back(*change);
-  }
+  const state::Events events = machine.apply(entry.index, entry.payload).events;
+  changes.insert(changes.end(), events.keys.begin(), events.keys.end());
 }
 
 /// As node/imager does it, all at once.

@@ -72,10 +72,8 @@ void HealthChecker::check(const state::Command& command, const state::Applied& a
     check_lost({remove->service, remove->id}, true, applied, machine.registry());
   if (const auto* set = std::get_if<state::SetMaintenance>(&operation))
     check_lost({set->service, set->id}, set->maintenance, applied, machine.registry());
-  for (const state::Event& event : applied.events) {
-    if (const auto* change = std::get_if<registry::Change>(&event))
-      lost_[change->service] = machine.registry().lost(change->service);
-  }
+  for (const registry::Change& change : applied.events.instances)
+    lost_[change.service] = machine.registry().lost(change.service);
   compare(machine);
   if (!applied.events.empty()) check_routing(machine.registry());
   revision_ = machine.revision();
@@ -160,14 +158,13 @@ void HealthChecker::marked(const state::MarkInstance& mark, const state::Reply& 
 
 /// There are far fewer instances than one command may change.
 void HealthChecker::expired(const state::Applied& applied, ClusterTime now, bool drops_lost) {
-  for (const state::Event& event : applied.events) {
-    const auto* const change = std::get_if<registry::Change>(&event);
-    if (change == nullptr || is_catalog_service(change->service)) continue;
-    const InstanceKey key(change->service, change->instance.id);
+  for (const registry::Change& change : applied.events.instances) {
+    if (is_catalog_service(change.service)) continue;
+    const InstanceKey key(change.service, change.instance.id);
     const auto row = instances_.find(key);
     // A last known instance was dropped.
-    if (change->removed && drops_lost && (row == instances_.end() || row->second.removed)) continue;
-    change->removed ? removed(key, instances_[key], now) : made_critical(key, instances_[key], now);
+    if (change.removed && drops_lost && (row == instances_.end() || row->second.removed)) continue;
+    change.removed ? removed(key, instances_[key], now) : made_critical(key, instances_[key], now);
   }
   for (const auto& [key, instance] : instances_) {
     if (mark_is_overdue(instance, now)) fail(key, "is not critical although its mark is overdue");

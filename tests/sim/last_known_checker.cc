@@ -19,9 +19,8 @@ std::set<registry::InstanceKey> last_known_instances(const registry::RegistryTab
 }
 
 bool has_event_for(const state::Applied& applied, const std::string& service) {
-  return std::ranges::any_of(applied.events, [&service](const state::Event& event) {
-    const auto* const change = std::get_if<registry::Change>(&event);
-    return change != nullptr && change->service == service;
+  return std::ranges::any_of(applied.events.instances, [&service](const registry::Change& change) {
+    return change.service == service;
   });
 }
 
@@ -40,9 +39,7 @@ void LastKnownChecker::check(const state::Command& command, const state::Applied
                              const state::Machine& machine) {
   const auto* const request = std::get_if<state::RegisterInstance>(&command.operation);
   const auto* const expiry = std::get_if<state::ExpireChecks>(&command.operation);
-  const bool changes_registry = std::ranges::any_of(applied.events, [](const state::Event& event) {
-    return std::holds_alternative<registry::Change>(event);
-  });
+  const bool changes_registry = !applied.events.instances.empty();
   if (request == nullptr && expiry == nullptr && !changes_registry) return;
 
   const auto& departures = machine.registry().marks().departures();

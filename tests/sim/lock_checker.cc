@@ -85,12 +85,8 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
   if (requested_.lease && !has_older_claims) check_response(command, applied);
   if (const auto* const start = std::get_if<lock::StartRun>(&command.operation); start && applied.reply)
     start_run(*start);
-  bool has_changes = false;
-  for (const state::Event& event : applied.events) {
-    const auto* const change = std::get_if<lock::Change>(&event);
-    if (change != nullptr) follow(*change, command, machine);
-    has_changes |= change != nullptr;
-  }
+  const bool has_changes = !applied.events.claims.empty();
+  for (const lock::Change& change : applied.events.claims) follow(change, command, machine);
   if (applied.reply) check_effect(command);
   const auto has_claim = [this](const auto& row) { return row.second.claim_of(replacing_) != nullptr; };
   if (!applied.reply && has_changes && replacing_ && std::ranges::any_of(model_.locks, has_claim))

@@ -25,11 +25,10 @@ void OperatorsWord::check(const state::Command& command, const state::Applied& a
 
 void OperatorsWord::registered(const state::RegisterInstance& wish, const state::Applied& applied) {
   const registry::InstanceKey key(wish.service, wish.instance.id);
-  for (const state::Event& event : applied.events) {
+  for (const registry::Change& change : applied.events.instances) {
     // A registration can also change instances of the catalog.
-    const auto* const change = std::get_if<registry::Change>(&event);
-    if (change == nullptr || change->is_of_catalog) continue;
-    if (in_maintenance_.contains(key) && !change->removed && !change->instance.maintenance)
+    if (change.is_of_catalog) continue;
+    if (in_maintenance_.contains(key) && !change.removed && !change.instance.maintenance)
       verdict_.fail(Invariant::kOperatorsWord, "an instance in maintenance is back in rotation");
   }
   const auto deregistered = deregistered_.find(key);

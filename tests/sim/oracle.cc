@@ -170,11 +170,9 @@ void Oracle::apply(const raft::Entry& entry) {
   if (order == OrderChecker::Order::kStale) return;
   locks_.check(*command, applied, machine_, order == OrderChecker::Order::kNew);
   check_beliefs();
-  for (const state::Event& event : applied.events) {
-    if (const auto* change = std::get_if<config::Change>(&event)) {
-      check_change(*change);
-      kept_history_.changed(*change, machine_.time());
-    }
+  for (const config::Change& change : applied.events.keys) {
+    check_change(change);
+    kept_history_.changed(change, machine_.time());
   }
   operators_word_.check(*command, applied, machine_.feature_level());
   if (checks_health_) health_.check(*command, applied, machine_);

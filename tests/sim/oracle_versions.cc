@@ -26,9 +26,8 @@ void Oracle::check_effect(const state::Command& command, const state::Applied& a
   const bool may_cancel = acquire != nullptr && acquire->sequence != 0;
   if (!applied.reply && !applied.events.empty() && !may_cancel)
     verdict_.fail(Invariant::kHonestOutcome, "a command that was refused has changed something");
-  for (const state::Event& event : applied.events) {
-    const auto* change = std::get_if<config::Change>(&event);
-    if (change && change->revision() != machine_.revision())
+  for (const config::Change& change : applied.events.keys) {
+    if (change.revision() != machine_.revision())
       verdict_.fail(Invariant::kVersions, "the changes of one command have several revisions");
   }
   if (const auto* revoke = std::get_if<state::RevokeLease>(&command.operation)) check_ended(revoke->lease);

@@ -97,9 +97,7 @@ void check_announced(const Machine& machine, const Applied& applied,
     if (before[name] == text) continue;
     INFO("service " << name);
     const catalog::Change expected{catalog::topic_key(catalog::Topic::kService, name)};
-    REQUIRE(std::ranges::any_of(applied.events, [&](const Event& event) {
-      return std::holds_alternative<catalog::Change>(event) && std::get<catalog::Change>(event) == expected;
-    }));
+    REQUIRE(std::ranges::count(applied.events.topics, expected) > 0);
     const Revision index = machine.registry().spellings(name).empty()
                                ? machine.catalog().index(catalog::Topic::kEmptyServices)
                                : machine.catalog().index(catalog::Topic::kService, name);

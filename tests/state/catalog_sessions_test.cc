@@ -91,15 +91,13 @@ TEST_CASE_METHOD(HeldKeys, "the end of a session releases or deletes all of its 
   put("leased", "v", session);
   const Applied applied = apply(RevokeLease{session});
   std::size_t changed_keys = 0;
-  for (const Event& event : applied.events) {
-    const auto* const change = std::get_if<config::Change>(&event);
-    if (change == nullptr) continue;
+  for (const config::Change& change : applied.events.keys) {
     ++changed_keys;
-    CHECK(change->revision() == machine.revision());
-    CHECK(change->is_put() == (!deletes_keys && change->key() != "leased"));
-    if (!change->is_put()) continue;
-    CHECK(change->value() == "v");
-    CHECK(change->extras() == config::KeyValue::Extras{7, 1, {}});
+    CHECK(change.revision() == machine.revision());
+    CHECK(change.is_put() == (!deletes_keys && change.key() != "leased"));
+    if (!change.is_put()) continue;
+    CHECK(change.value() == "v");
+    CHECK(change.extras() == config::KeyValue::Extras{7, 1, {}});
   }
   CHECK(changed_keys == 3);
   CHECK(try_lock("a", open_session()).empty());

@@ -23,9 +23,7 @@ const catalog::Key kCheckOfA{"n1", "service:a"};
 /// The indexes that a command announced.
 Names topics_of(const Applied& applied) {
   Names topics;
-  for (const Event& event : applied.events) {
-    if (const auto* const change = std::get_if<catalog::Change>(&event)) topics.insert(change->topic);
-  }
+  for (const catalog::Change& change : applied.events.topics) topics.insert(change.topic);
   return topics;
 }
 

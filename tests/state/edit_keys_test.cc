@@ -61,9 +61,8 @@ TEST_CASE_METHOD(Keys, "each edit sees the earlier edits, and each key changes o
   const auto& edited = std::get<KeysEdited>(applied.reply.value());
   CHECK(edited.failures.empty());
   CHECK(results_of(edited) == Texts{"a/2=", "a/2=", "a/temporary=", "a/2=second", "ab=v", "a/1="});
-  REQUIRE(applied.events.size() == 2);
-  for (const Event& event : applied.events)
-    CHECK(std::get<config::Change>(event).revision() == edited.revision);
+  REQUIRE(applied.events.keys.size() == 2);
+  for (const config::Change& change : applied.events.keys) CHECK(change.revision() == edited.revision);
   CHECK(machine.config().find("a/1") == nullptr);
   CHECK(stored("a/2").value() == "second");
   CHECK(edited.results.front().mod_revision() == stored("a/2").mod_revision());

@@ -19,8 +19,7 @@ TEST_CASE("a lease with ten thousand locks ends in bounded batches, and each loc
   Token last(kLocks);
   for (;; ++batches) {
     CHECK(applied.events.size() <= 2 * limits::kLeaseEndBatch);
-    for (const Event& event : applied.events) {
-      const auto& change = std::get<lock::Change>(event);
+    for (const lock::Change& change : applied.events.claims) {
       REQUIRE(change.revision == cluster.machine.revision());
       if (change.type != lock::ChangeType::kGranted) continue;
       REQUIRE(change.token == last.next());
@@ -83,8 +82,7 @@ TEST_CASE("a lock is not granted to a lease that ends in the same command") {
   cluster.acquire("deploy", dying);
   cluster.acquire("deploy", living);
   const Applied applied = cluster.apply(EndLeases{{holder, dying}});
-  for (const Event& event : applied.events) {
-    const auto& change = std::get<lock::Change>(event);
+  for (const lock::Change& change : applied.events.claims) {
     if (change.type == lock::ChangeType::kGranted) CHECK(change.lease == living);
   }
   const lock::Lock* lock = cluster.machine.locks().find("deploy");
@@ -138,5 +136,5 @@ TEST_CASE("a waiter's deadline counts in the cluster's time, from when its acqui
   cluster.now = ClusterTime(5100);
   const Applied applied = cluster.apply(TimeOutWaiters{overdue});
   REQUIRE(applied.events.size() == 1);
-  CHECK(std::get<lock::Change>(applied.events[0]).type == lock::ChangeType::kWaitTimedOut);
+  CHECK(applied.events.claims.at(0).type == lock::ChangeType::kWaitTimedOut);
 }

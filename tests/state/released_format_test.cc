@@ -197,11 +197,13 @@ TEST_CASE("commands of the first release are read as it meant them, and stored o
 TEST_CASE("members of the first release come to the same digest") {
   Machine machine;
   std::set<std::size_t> replies;
-  std::set<std::size_t> events;
+  std::set<std::string> events;
   for (const std::string& command : kCommands) {
     const Applied applied = machine.apply(machine.applied().next(), bytes_of_hex(command));
     if (applied.reply) replies.insert(applied.reply->index());
-    for (const Event& event : applied.events) events.insert(event.index());
+    if (!applied.events.keys.empty()) events.insert("keys");
+    if (!applied.events.instances.empty()) events.insert("instances");
+    if (!applied.events.claims.empty()) events.insert("claims");
   }
   // All that the release could answer and tell watchers is in the digest.
   CHECK(replies.size() == 4);

@@ -17,12 +17,10 @@ struct ManyKeys : ClusterOfOne {
   /// Checks that all events are of the newest revision, and the keys in order.
   void check_one_revision(const Applied& applied) const {
     std::string last;
-    for (const Event& event : applied.events) {
-      const auto* const change = std::get_if<config::Change>(&event);
-      if (!change) continue;
-      REQUIRE(change->revision() == machine.revision());
-      REQUIRE(change->key() > last);
-      last = change->key();
+    for (const config::Change& change : applied.events.keys) {
+      REQUIRE(change.revision() == machine.revision());
+      REQUIRE(change.key() > last);
+      last = change.key();
     }
   }
 };

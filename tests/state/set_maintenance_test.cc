@@ -15,7 +15,7 @@ TEST_CASE("an operator takes an instance out of rotation and puts it back, witho
   const Applied out = cluster.apply(SetMaintenance{"web", "web-1", true});
   CHECK(revision_of(out) == registered.next());
   REQUIRE(out.events.size() == 1);
-  const auto& change = std::get<registry::Change>(out.events[0]);
+  const auto& change = out.events.instances.at(0);
   CHECK((!change.removed && change.instance.maintenance && change.instance.lease == owner));
   CHECK(cluster.machine.registry().resolve("web", {{}, {}, true}).empty());
 

@@ -83,8 +83,7 @@ TEST_CASE("all changes of a transaction have one revision, which is also its ans
   CHECK(done.steps[1].deleted == 2);
   // In the order of the steps.
   std::vector<std::string> keys;
-  for (const Event& event : applied.events) {
-    const auto& change = std::get<config::Change>(event);
+  for (const config::Change& change : applied.events.keys) {
     CHECK(change.revision() == before.next());
     keys.emplace_back(change.key());
   }

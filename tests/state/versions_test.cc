@@ -41,11 +41,11 @@ TEST_CASE("a removal of very large values keeps none of them, and the past begin
   for (int i = 0; i < 12; ++i) cluster.put("few/" + std::to_string(i), value);
   for (int i = 0; i < 24; ++i) cluster.put("many/" + std::to_string(i), value);
   const Applied few = cluster.apply(config::Delete{config::KeyRange::prefix("few/"), {}});
-  CHECK(std::get<config::Change>(few.events.front()).before);
+  CHECK(few.events.keys.at(0).before);
   const Revision first = cluster.machine.first_readable();
   const Applied many = cluster.apply(config::Delete{config::KeyRange::prefix("many/"), {}});
   REQUIRE(many.events.size() == 24);
-  CHECK_FALSE(std::get<config::Change>(many.events.front()).before);
+  CHECK_FALSE(many.events.keys.at(0).before);
   CHECK(first < cluster.machine.revision());
   CHECK(cluster.machine.first_readable() == cluster.machine.revision());
 }

@@ -72,14 +72,13 @@ void RuleChecker::check(const state::Command& command, const state::Applied& app
   const state::KeyEdit* const release = find_release(command.operation, *applied.reply);
   const std::string released_value = release != nullptr ? keys_[release->key].value : "";
   const bool is_write = is_write_of_keys(command.operation);
-  for (const state::Event& event : applied.events) {
-    const auto* const change = std::get_if<config::Change>(&event);
-    if (change == nullptr || !is_rule_key(change->key())) continue;
-    const std::string key(change->key());
+  for (const config::Change& change : applied.events.keys) {
+    if (!is_rule_key(change.key())) continue;
+    const std::string key(change.key());
     const auto found = keys_.find(key);
     const Entry* const old = found != keys_.end() ? &found->second : nullptr;
-    if (change->is_put()) {
-      Entry next = entry_of(*change);
+    if (change.is_put()) {
+      Entry next = entry_of(change);
       check_put(key, old, next);
       if (!is_write && old != nullptr) next.ended_holder = old->holder;
       keys_[key] = std::move(next);
