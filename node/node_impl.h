@@ -79,7 +79,7 @@ class Node::Impl final : public DriverListener {
   void apply(const raft::Entry& entry) override;
   state::Applied apply_to_machine(const raft::Entry& entry);
   state::Applied apply_command(const raft::Entry& entry);
-  void publish(const std::vector<state::Event>& events);
+  void publish(const state::Events& events);
   void ends_decided(const std::vector<LeaseId>& leases);
   void slice_applied(Instant begun) override;
 
