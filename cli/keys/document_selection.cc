@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
+#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -41,23 +43,36 @@ void move_document(FileDocument& document, KeySet& keys) {
   for (const std::string& warning : document.warnings) add_document_warning(keys, warning);
 }
 
-client::Result<KeySet> join_all_documents(FileDocuments& documents, FileFormat format) {
-  KeySet keys;
-  if (documents.size() == 1) {
-    move_document(documents.front(), keys);
-    return keys;
+/// Also for documents that are not imported, because the separator can be the reason for that.
+void warn_about_separators(const FileDocuments& documents, const DocumentSelection& selection, KeySet& keys) {
+  for (const FileDocument& document : documents) {
+    if (document.ignored_separator == 0) continue;
+    if (!selection.numbers.empty() || activation_of(document).is_conditional())
+      add_document_warning(keys, describe_ignored_separator(document.ignored_separator));
   }
+}
+
+client::Result<void> join_all_documents(FileDocuments& documents, FileFormat format, KeySet& keys) {
   const std::string list = list_documents(documents);
-  if (format == FileFormat::kYaml) return invalid(list + "; " + kHowToSelect);
+  if (format == FileFormat::kYaml && documents.size() > 1) return invalid(list + "; " + kHowToSelect);
   if (std::ranges::any_of(documents, &Activation::is_conditional, activation_of))
-    keys.warnings.push_back(list + ", and all of them are imported; " + kHowToSelect);
+    keys.warnings.push_back(list + ", and the import ignores all conditions; " + kHowToSelect);
   for (FileDocument& document : documents) {
     move_document(document, keys);
     if (document.values.empty()) continue;
     return invalid(list + ", and several define " + printable_excerpt(document.values.begin()->first) + "; " +
                    kHowToSelect);
   }
-  return keys;
+  return {};
+}
+
+void warn_about_placeholders(const Profiles& profiles, KeySet& keys) {
+  for (const std::string& profile : profiles) {
+    if (profile.find("${") == std::string::npos) continue;
+    add_document_warning(
+        keys, "names the profile " + printable_excerpt(profile) +
+                  ", but placeholders are not resolved; list the profiles in --profile, or use --document");
+  }
 }
 
 /// Returns: the numbers of the active documents. Adds warnings to `keys`.
@@ -69,20 +84,21 @@ client::Result<std::set<std::uint64_t>> find_active_documents(const FileDocument
   std::set<std::uint64_t> numbers;
   for (std::size_t i = 0; i < documents.size(); ++i) {
     const Activation activation = activation_of(documents[i]);
-    bool is_active = activation.expressions.empty();
-    for (const std::string& expression : activation.expressions) {
-      const auto matches = matches_profiles(expression, active, mentioned);
-      if (!matches) return line_error(documents[i].line, matches.error().message);
-      is_active = is_active || *matches;
-    }
-    if (is_active && activation.needs_platform) {
-      add_document_warning(keys,
-                           "limits document " + std::to_string(i + 1) +
-                               " to a cloud platform, so --profile skips it; use --document to import it");
-    } else if (is_active) {
+    const auto match = match_profiles(activation, active, mentioned);
+    if (!match) return line_error(documents[i].line, match.error().message);
+    if (*match == ProfileMatch::kNo) continue;
+    if (*match == ProfileMatch::kYes && !activation.needs_platform) {
       numbers.insert(i + 1);
+      continue;
     }
+    const char* const limit = activation.needs_platform
+                                  ? " to a cloud platform"
+                                  : " with a negation in spring.profiles that only Spring Boot 2 would match";
+    add_document_warning(keys, "limits document " + std::to_string(i + 1) + limit +
+                                   ", so --profile skips it; use --document to import it");
   }
+  warn_about_placeholders(active, keys);
+  warn_about_placeholders(mentioned, keys);
   if (numbers.empty()) return invalid(list_documents(documents) + ", and --profile selects no document");
   for (const std::string& profile : profiles) {
     if (mentioned.contains(profile)) continue;
@@ -92,20 +108,57 @@ client::Result<std::set<std::uint64_t>> find_active_documents(const FileDocument
   return numbers;
 }
 
-/// A list is one setting, so its elements all come from the same document.
-void overlay_documents(FileDocuments& documents, const std::set<std::uint64_t>& numbers, KeySet& keys) {
-  std::set<std::string> overridden;
+/// Removes the names whose setting a later document defines. A list is one setting, so its elements all come
+/// from the same document. The names are grouped by a hash, because storing all identities would almost
+/// double the memory for a large file.
+void remove_overridden(FileDocuments& documents, const std::set<std::uint64_t>& numbers) {
+  struct Entry {
+    std::size_t hash;
+    FileDocument* document;
+    const std::string* name;
+  };
+  std::vector<Entry> entries;
   for (auto number = numbers.rbegin(); number != numbers.rend(); ++number) {
     FileDocument& document = documents[*number - 1];
-    std::erase_if(document.values, [&overridden](const auto& entry) {
-      return is_activation_key(entry.first) || overridden.contains(setting_identity(entry.first));
-    });
-    if (*number != *numbers.begin()) {
-      for (const auto& [name, value] : document.values) overridden.insert(setting_identity(name));
-      for (const std::string& name : document.nulls) overridden.insert(setting_identity(name));
-    }
-    move_document(document, keys);
+    const auto add = [&](const std::string& name) {
+      entries.push_back({std::hash<std::string>()(setting_identity(name)), &document, &name});
+    };
+    for (const auto& [name, value] : document.values) add(name);
+    for (const std::string& name : document.nulls) add(name);
   }
+  std::ranges::stable_sort(entries, {}, &Entry::hash);
+  std::map<std::string, const FileDocument*> owners;  // by identity, for the current hash
+  std::size_t current_hash = 0;
+  for (const auto& [hash, document, name] : entries) {
+    if (std::exchange(current_hash, hash) != hash) owners.clear();
+    const FileDocument*& owner = owners[setting_identity(*name)];
+    if (owner == nullptr && !has_nonzero_index(*name)) owner = document;
+    if (owner == nullptr || owner == document) continue;
+    if (const auto found = document->values.find(*name); found != document->values.end())
+      document->values.erase(found);
+  }
+}
+
+void overlay_documents(FileDocuments& documents, const std::set<std::uint64_t>& numbers, KeySet& keys) {
+  if (numbers.size() > 1) remove_overridden(documents, numbers);
+  for (auto number = numbers.rbegin(); number != numbers.rend(); ++number)
+    move_document(documents[*number - 1], keys);
+  std::erase_if(keys.values, [](const auto& entry) { return is_activation_key(entry.first); });
+}
+
+client::Result<void> join_selected_documents(FileDocuments& documents, const DocumentSelection& selection,
+                                             KeySet& keys) {
+  for (const std::uint64_t number : selection.numbers) {
+    if (number == 0 || number > documents.size())
+      return invalid(list_documents(documents) + ", so --document " + std::to_string(number) +
+                     " does not exist");
+  }
+  const auto numbers = selection.profiles.empty()
+                           ? selection.numbers
+                           : find_active_documents(documents, selection.profiles, keys);
+  if (!numbers) return tl::unexpected(numbers.error());
+  overlay_documents(documents, *numbers, keys);
+  return {};
 }
 
 }  // namespace
@@ -137,18 +190,14 @@ client::Result<KeySet> select_documents(FileDocuments documents, const DocumentS
                                         FileFormat format) {
   KeySet keys;
   if (documents.empty()) return keys;
-  if (selection.empty()) return join_all_documents(documents, format);
-  for (const std::uint64_t number : selection.numbers) {
-    if (number == 0 || number > documents.size())
-      return invalid(list_documents(documents) + ", so --document " + std::to_string(number) +
-                     " does not exist");
-  }
-  const auto numbers = selection.profiles.empty()
-                           ? selection.numbers
-                           : find_active_documents(documents, selection.profiles, keys);
-  if (!numbers) return tl::unexpected(numbers.error());
-  overlay_documents(documents, *numbers, keys);
-  return keys;
+  warn_about_separators(documents, selection, keys);
+  auto done = selection.empty() ? join_all_documents(documents, format, keys)
+                                : join_selected_documents(documents, selection, keys);
+  if (done) return keys;
+  // A warning explains why a selected document is missing.
+  if (!selection.empty() && !keys.warnings.empty())
+    done.error().message += "; the file " + keys.warnings.front();
+  return tl::unexpected(done.error());
 }
 
 }  // namespace holdfast::cli

@@ -54,6 +54,7 @@ struct FileDocument {
   std::map<std::string, std::string> values = {};
   std::vector<std::string> nulls = {};  ///< the names without a value, which override earlier documents too
   std::vector<std::string> warnings = {};  ///< as in KeySet
+  std::size_t ignored_separator = 0;       ///< the line of a comment that looks like a separator; 0: none
 };
 using FileDocuments = std::vector<FileDocument>;
 

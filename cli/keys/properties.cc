@@ -94,6 +94,7 @@ class PropertiesReader {
     const bool is_separator =
         comment.substr(1, 3) == "---" && skip_property_spaces(comment.substr(4)).empty();
     if (is_separator) separator_line_ = line;
+    if (comment.find("---") != std::string_view::npos) dashes_line_ = line;
     starts_document_ =
         documents_.empty() || (is_separator && !is_indented && comment.front() != previous_comment_);
     if (!starts_document_) previous_comment_ = comment.front();
@@ -111,22 +112,19 @@ class PropertiesReader {
     if (++keys_ > kMaxImportKeys) return too_many_keys();
     if (!escaped_value.empty() && is_property_space(escaped_value.back()) && trailing_space_line_ == 0)
       trailing_space_line_ = last;
+    // Dashes above a condition, as in "# ---" or "#--- dev", were meant as a separator too.
+    if (const std::size_t dashes = std::exchange(dashes_line_, 0); dashes != 0 && is_activation_key(*name))
+      documents_.back().ignored_separator = separator_line_ = dashes;
     auto added = definitions_.add(first, *name, *value);
     if (separator_line_ == 0) return added;
-    if (!added) return invalid(added.error().message + "; the file " + ignored_separator());
-    if (documents_.back().warnings.empty() && is_activation_key(*name))
-      documents_.back().warnings.push_back(ignored_separator());
+    if (!added)
+      return invalid(added.error().message + "; the file " + describe_ignored_separator(separator_line_));
+    if (documents_.back().ignored_separator == 0) documents_.back().ignored_separator = separator_line_;
     return {};
   }
 
-  std::string ignored_separator() const {
-    return "has a separator on line " + std::to_string(separator_line_) +
-           " that Spring ignores, because it is indented or next to a comment; correct that, and use "
-           "--profile";
-  }
-
   void end_document() {
-    separator_line_ = 0;
+    separator_line_ = dashes_line_ = 0;
     if (documents_.empty()) return;
     documents_.back().values = definitions_.take().values;
     if (const std::size_t line = std::exchange(trailing_space_line_, 0); line != 0) {
@@ -142,6 +140,7 @@ class PropertiesReader {
   // Of the current document. A line number of 0 means none.
   Definitions definitions_;
   std::size_t separator_line_ = 0;
+  std::size_t dashes_line_ = 0;  // of a comment with "---" since the previous name
   std::size_t trailing_space_line_ = 0;
 };
 

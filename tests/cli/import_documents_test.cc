@@ -99,5 +99,66 @@ TEST_CASE("a separator in properties follows Spring's rules") {
     CHECK_THAT(message(select_from("a.properties", text, {.numbers = {2}})), Contains("has 1 document"));
 }
 
+TEST_CASE("an ignored separator is reported whether or not its document is imported") {
+  for (const std::string head :
+       {"a=1\n#---\n# dev\nspring.profiles=dev", "a=1\n# --- dev\nspring.profiles=dev",
+        "spring.profiles=dev\n#---\n# all\na=1"}) {
+    const auto explains = Contains("line 2 that Spring ignores");
+    for (const char* profile : {"dev", "prod"})
+      CHECK_THAT(
+          with_profile("a.properties", head + "\n#---\nspring.profiles=prod\nb=1", profile).warnings.at(0),
+          explains);
+    CHECK_THAT(message(select_from("a.properties", head, {.profiles = {"prod"}})), explains);
+    CHECK_THAT(message(select_from("a.properties", head, {.numbers = {2}})), explains);
+  }
+  CHECK(
+      with_profile("a.properties", "a=1\n#---\n# heading\nb=1\n#---\nspring.profiles=dev\n#-----\nc=1", "dev")
+          .warnings.empty());
+}
+
+TEST_CASE("the condition of a single document is not ignored in silence") {
+  for (const char* name : {"a.properties", "a.yaml"})
+    CHECK_THAT(value(select_from(name, "#---\nspring.profiles: dev\na: 1")).warnings.at(0),
+               Contains("profile dev") && Contains("--profile"));
+}
+
+TEST_CASE("the default profiles apply only if no profile is active") {
+  const auto select = [](const std::string& head, const char* profile = "default") {
+    return with_profile(
+        "a.properties",
+        head + "\na=none\n#---\nspring.profiles=dev\na=dev\n#---\nspring.profiles=default\na=default",
+        profile);
+  };
+  const std::string key = "spring.profiles.default";
+  for (const std::string& head :
+       {key + "=x, dev", key + "[0]=dev\n" + key + "[1]=x", key + "=x\nspring.profiles.group[x]=dev"})
+    CHECK(select(head).values.at("a") == "dev");
+  CHECK(select("").values.at("a") == "default");
+  CHECK(select(key + "=dev", "prod").values.at("a") == "none");
+  CHECK(select(key + "=dev\n#---\n" + key + "=x").values.at("a") == "none");
+  CHECK(select("spring.profiles.include=x").values.at("a") == "none");
+  CHECK_THAT(select(key + "=${STAGE:dev}").warnings.at(0), Contains("placeholders are not resolved"));
+}
+
+TEST_CASE("a negated name in spring.profiles excludes its profile") {
+  const auto select = [](const std::string& condition) {
+    return with_profile("a.properties", "x=1\n#---\nx=2\n" + condition, "a");
+  };
+  for (const std::string list : {"!a,!b", "b,!c", "a,!a"}) {
+    const KeySet keys = select("spring.profiles=" + list);
+    CHECK(keys.values.at("x") == "1");
+    CHECK_THAT(keys.warnings.at(0), Contains("Spring Boot 2") && Contains("--document"));
+    CHECK(select("spring.config.activate.on-profile=" + list).values.at("x") == "2");
+  }
+  for (const std::string list : {"!b,!c", "a,b,!c", "!a | !b", "a, !a & b"})
+    CHECK(select("spring.profiles=" + list).values.at("x") == "2");
+  CHECK(select("spring.profiles=!a").warnings.empty());
+}
+
+TEST_CASE("a later document adds to a map with numbers as keys") {
+  CHECK(with_profile("a.properties", "m[404]=a\nm[500]=a\n#---\nm[500]=b", "default").values ==
+        SelectedValues{{"m[404]", "a"}, {"m[500]", "b"}});
+}
+
 }  // namespace
 }  // namespace holdfast::cli

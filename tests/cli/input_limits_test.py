@@ -75,6 +75,13 @@ class InputLimits(SingleNode):
             done = subprocess.run(command, capture_output=True, env=self.cluster.environment(), timeout=120, check=False)
             self.assertEqual((done.returncode, b"out of memory" in done.stderr), (status, status != 0), done.stderr)
 
+    @measures_memory
+    def test_selecting_documents_needs_no_copy_of_the_names(self) -> None:
+        path = self.file("a=1\n#---\n" + "".join(f"{number:01000}=1\n" for number in range(40_000)), "long.properties")
+        command = ["prlimit", "--core=0", f"--data={110 * MIB}", BIN / "holdfast", "import", path, "--profile", "default"]
+        done = subprocess.run(command, capture_output=True, env=self.cluster.environment(), timeout=120, check=False)
+        self.assertIn(b"--prefix is required", done.stderr)
+
     def test_deep_nesting_is_rejected(self):
         self.assert_rejected("more than 64 levels", "import", self.file("[" * 1_000_000))
         self.assert_rejected("more than 32 levels", "render", f"{self.file('{{#key k}}' * 10_000)}:-", "--once")
