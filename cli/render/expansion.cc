@@ -28,6 +28,16 @@ constexpr std::size_t kBytesPerStep = 64;
 // Each query is a watch, and a member accepts limits::kMaxWatchesPerConnection.
 constexpr std::size_t kMaxComputedQueries = 4'000;
 
+/// The tag that tests the value of a plain section as a boolean.
+std::string boolean_test_for(const Template::Node& section) {
+  const std::string start = section.kind == Template::Node::Kind::kSection ? "{{#bool " : "{{^bool ";
+  const std::string tag = excerpt(section.text, 0, 80);
+  if (!section.source) return start + tag + "}}";
+  // Parentheses cannot be nested.
+  if (section.text.find_first_of("()") != std::string::npos) return start + ".}} inside {{#" + tag + "}}";
+  return start + "(" + tag + ")}}";
+}
+
 /// Makes the pieces of a file. A line with nothing but blanks, comments and the tags of sections is left out.
 class Expansion {
  public:
@@ -194,13 +204,12 @@ class Expansion {
 
   /// A plain section treats "off" and "no" as text, because templates such as "gzip {{.}};" print them.
   void warn_if_false_in_sdks(const Node& node, const Field& field) {
-    if (!field.is_setting && !node.is_json_path) return;
+    const bool can_be_json_string = node.is_json_path || node.text == "value" || node.text == ".";
+    if (!field.is_setting && !can_be_json_string) return;
     if (parse_bool_setting(field.content()).value_or(true) || !warned_.insert(&node).second) return;
-    const std::string tag = excerpt(node.text, 0, 80);
-    warnings_.insert("warning: " + origin_of(node) + " is \"" + std::string(field.content()) +
-                     "\", which is true in a section but false in the SDKs; to test a boolean, write {{" +
-                     (node.kind == Node::Kind::kSection ? "#" : "^") + "bool " +
-                     (node.source ? "(" + tag + ")" : tag) + "}}");
+    warnings_.insert(origin_of(node) + " is \"" + std::string(field.content()) +
+                     "\", which is true in a section but false in the SDKs; to test a boolean, write " +
+                     boolean_test_for(node));
   }
 
   client::Result<void> add_list(const Node& node, const Field& list) {

@@ -212,7 +212,7 @@ class Renderer {
     Warnings warnings;
     auto content = target.parsed.render(answers, target.syntax, warnings);
     for (const std::string& warning : warnings) {
-      if (!target.warnings.contains(warning)) complain(warning);
+      if (!target.warnings.contains(warning)) complain("warning: " + target.template_path + ", " + warning);
     }
     target.warnings = std::move(warnings);
     if (!content) content.error().message.insert(0, target.template_path + ", ");

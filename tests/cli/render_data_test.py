@@ -15,6 +15,11 @@ SYSTEMD_GENERATOR = "/usr/lib/systemd/user-environment-generators/30-systemd-env
 
 
 class UseCases(InFolder):
+    def test_the_warning_about_a_misleading_condition_names_the_template(self) -> None:
+        self.ok("put", "maintenance", "off")
+        done = self.once("{{#key maintenance}}503{{/key maintenance}}")
+        self.assertRegex(done.err, rb"warning: .*out.mustache, line 1: .*bool \(key maintenance\)")
+
     @needs_haproxy
     def test_haproxy_routes_to_every_service_with_a_tag(self):
         self.register("shop", "s1", "--tag", "http", "--tag", "admin", address="127.0.0.1:81")

@@ -77,6 +77,10 @@ TEST_CASE("a section warns if it uses off only as a condition") {
   CHECK_THAT(warnings_of("off", "{{#key k0}}x{{/key k0}}").at(0), Contains("{{#bool (key k0)}}"));
   CHECK_THAT(warnings_of(R"({"a":"false"})", "{{#key k0}}{{^.a}}x{{/.a}}{{/key k0}}").at(0),
              Contains("{{^bool .a}}"));
+  CHECK_THAT(warnings_of(R"({"a":"off"})", "{{#key k0}}{{#.*}}{{#value}}x{{/value}}{{/.*}}{{/key k0}}").at(0),
+             Contains("{{#bool value}}"));
+  CHECK_THAT(warnings_of("off", "{{#keys k}}{{#key* (key)}}x{{/key* (key)}}{{/keys k}}").at(0),
+             Contains("{{#bool .}} inside {{#key* (key)}}"));
   CHECK(warnings_of("No", "{{#keys k}}{{#value}}x{{/value}}{{/keys k}}").size() == 1);
   CHECK(warnings_of("off", "{{#key k0}}gzip {{.}};{{/key k0}}{{^key k0}}gzip on;{{/key k0}}").empty());
   for (const char* word : {"on", "false", "text"})
