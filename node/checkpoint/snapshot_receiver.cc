@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/seeded_bug.h"
 #include "state/memory_use.h"
 
 namespace holdfast::node {
@@ -129,7 +130,7 @@ void SnapshotReceiver::cancel(const char* reason) {
 
 void SnapshotReceiver::given_up(bool refuse) {
   state_ = State::kIdle;
-  store_.discard();
+  if (!HOLDFAST_SEEDED_BUG(refused_snapshot_stays)) store_.discard();
   if (refuse) reply_(from_, {file_.index, 0, true});
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/seeded_bug.h"
+
 namespace holdfast::node {
 
 namespace {
@@ -130,6 +132,7 @@ void SnapshotSender::receive(Instant now, MemberId from, const raft::InstallRepl
 }
 
 void SnapshotSender::postpone(Instant now, MemberId member) {
+  if (HOLDFAST_SEEDED_BUG(room_report_is_ignored)) return;
   postponed_until_[member] = now + kRoomReportLifetime * options_.ask_again;
   // The reports replace the fixed pause after a refusal.
   if (const auto rests = resting_.find(member); rests != resting_.end()) rests->second = now;

@@ -161,6 +161,27 @@ TEST_CASE_METHOD(DamagedFollower, "every failed transfer counts as an attempt an
   CHECK(answer(seconds(60), Step::kGranted) == 0);
 }
 
+TEST_CASE("a member without a usable checkpoint waits for disk space instead of exiting") {
+  const bool lacks_state = GENERATE(false, true);
+  DamagedFollower member(lacks_state);
+  member.checkpoints.unwritable = !lacks_state;
+  SECTION("its space is low") { member.node.space_changed({raft::DiskSpace::kLow}); }
+  SECTION("an older leader keeps offering a snapshot that does not fit") {
+    member.checkpoints.room = 8;
+    for (int attempt = 0; attempt <= CheckpointRepair::kMaxFailures; ++attempt) {
+      REQUIRE(member.answer(seconds(40), Step::kGranted) == 1);
+      REQUIRE_FALSE(member.applies());
+      const raft::Snapshot snapshot{member.node.status().last, Term(1), member.node.membership()};
+      member.send(raft::InstallSnapshot{snapshot, "digest", 9, 0, Blob()});
+    }
+  }
+  member.answer(seconds(100), std::nullopt);
+  member.checkpoints.room = 9;
+  member.node.space_changed({});
+  CHECK(member.answer(seconds(5), Step::kGranted) == 1);
+  CHECK(member.exits == 0);
+}
+
 TEST_CASE("a member without a usable checkpoint exits only when no repair is in sight") {
   const bool lacks_state = GENERATE(false, true);
   DamagedFollower member(lacks_state);

@@ -1,6 +1,7 @@
 #include "state/row_codec.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
+#include "tests/state/checkpoint_disk.h"
 #include "tests/state/rows_of_checkpoint.h"
 
 /// What a whole node does with a checkpoint from its leader, and with a disk that fills up.
@@ -69,7 +70,16 @@ struct Follower : OneNode {
     return append;
   }
 
-  Node node{options(), ports(), restored(), std::make_unique<state::Machine>()};
+  Options with_memory_pool() {
+    Options result = options();
+    result.spare_memory = [this] { return spare_memory; };
+    result.reload = [this](Instant) { has_reloaded = true; };
+    return result;
+  }
+
+  std::uint64_t spare_memory = UINT64_MAX;
+  bool has_reloaded = false;
+  Node node{with_memory_pool(), ports(), restored(), std::make_unique<state::Machine>()};
 };
 
 TEST_CASE_METHOD(Follower, "a checkpoint takes the state's place, and the log goes on behind it") {
@@ -108,6 +118,50 @@ TEST_CASE_METHOD(Follower, "what history an installed checkpoint does not need l
   }
   // The second checkpoint is not the one that the store was told of before.
   CHECK(checkpoints.dropped == std::vector<Revision>{Revision(2), Revision(2)});
+}
+
+TEST_CASE_METHOD(Follower, "a snapshot is loaded beside the state only if the memory pool has room") {
+  const bool fits = GENERATE(false, true);
+  spare_memory = fits ? 10'000'000 : 150'000;
+  state::Machine machine;
+  const auto apply = [&machine](const state::Operation& operation) {
+    REQUIRE(machine.apply(machine.applied().next(), *state::encode({{}, ClusterTime(0), operation})).reply);
+  };
+  apply(state::RaiseFeatureLevel{state::kSupportedLevel});
+  for (const char* key : {"a", "b", "c", "d"})
+    apply(config::Put{key, Blob(std::string(100'000, 'v')), {}, {}});
+  state::CheckpointDisk disk;
+  receive_checkpoint(state::take_checkpoint(machine, disk, 100, [] {}).value());
+  for (const auto& [key, row] : disk.rows) REQUIRE(snapshots.loader->take(key.first, row));
+  REQUIRE(snapshots.loader->finish(disk.reader()));
+  snapshots.install_done({});
+  CHECK(has_reloaded == !fits);
+  CHECK(node.machine().applied() == (fits ? machine.applied() : Index()));
+}
+
+TEST_CASE_METHOD(Follower, "a follower refuses a snapshot that does not fit, and reports its room") {
+  const auto reports = [this] {
+    transport.sent.clear();
+    for (int heartbeat = 0; heartbeat < 4; ++heartbeat) {
+      receive(raft::AppendEntries{});
+      pass(node, milliseconds(500));
+    }
+    return sent<raft::InstallReply>();
+  };
+  const auto is_short = [this] {
+    return std::ranges::count(node.conditions(), "short_of_space", &Condition::name) == 1;
+  };
+  checkpoints.room = 5;
+  receive_checkpoint(1);
+  CHECK(sent<raft::InstallReply>().at(0).refused);
+  CHECK(snapshots.received.empty());
+  CHECK(reports().at(1) == raft::InstallReply::room_report(5));
+  CHECK(is_short());
+
+  SECTION("until the snapshot fits") { checkpoints.room = 6; }
+  SECTION("until it has caught up from the log") { receive(entries(0, 0, 1)); }
+  CHECK(reports().empty());
+  CHECK_FALSE(is_short());
 }
 
 TEST_CASE_METHOD(Follower, "a damaged checkpoint is refused, and the state is as before") {

@@ -196,6 +196,21 @@ TEST_CASE_METHOD(Fixture, "a refused checkpoint is not sent again at once, and t
   CHECK(store.makes == 2);
 }
 
+TEST_CASE_METHOD(Fixture, "no copy is made for a follower until it has disk space") {
+  const bool is_low = GENERATE(false, true);
+  needs(kTwo);
+  if (is_low) followers[0].space = raft::DiskSpace::kLow;
+  for (int report = 0; report < 30; ++report) {
+    if (!is_low) sender.postpone(now, kTwo);
+    pass(milliseconds(100));
+  }
+  CHECK(store.makes == 0);
+  CHECK(sender.due() != kNever);
+  followers[0].space = raft::DiskSpace::kEnough;
+  pass(milliseconds(400));
+  CHECK(store.makes == 1);
+}
+
 TEST_CASE_METHOD(Fixture, "a transfer whose copy the store gave up is dropped, and begun anew with another") {
   needs(kTwo);
   run();

@@ -86,6 +86,7 @@ class Disk {
   virtual void visit_history(Revision from, node::CheckpointStore::Visit visit, Callback<void()> done) = 0;
   virtual void drop_history(Revision first) = 0;
   virtual std::uint64_t room_bytes() const { return UINT64_MAX; }
+  virtual std::uint64_t checkpoint_file_bytes() const { return 0; }
   virtual void set_checkpoint_priority(node::CheckpointStore::Priority /*priority*/) {}
   virtual bool is_checkpoint_stalled() const { return false; }
   virtual void withdraw_checkpoint(Callback<void(std::vector<RowChange>)> /*withdrawn*/) {}
@@ -120,6 +121,9 @@ class Disk {
   /// Writing a received snapshot fails beyond this size, although the disk reports enough space.
   virtual void limit_received_bytes(std::uint64_t /*bytes*/) {}
   virtual std::uint64_t received_bytes() const { return 0; }
+  /// Sets the result of room_bytes().
+  virtual void set_room(std::uint64_t /*bytes*/) {}
+  virtual bool has_snapshot_copy() const { return false; }
   /// The damage stays until another member's checkpoint replaces this one.
   virtual void set_checkpoint_damage(Damage /*damage*/) {}
   virtual Damage checkpoint_damage() const { return Damage::kNone; }

@@ -96,6 +96,7 @@ void World::damage_checkpoint(Member& leader, Member& follower) {
   if (!run_until(std::chrono::seconds(20), [&] { return !is_damaged(&other) && other.serves(); }))
     verdict_.fail(Invariant::kProgress, "a checkpoint with damaged rows is not repaired" + standing());
   fail_repairs(other);
+  withhold_room(other);
 }
 
 /// A repair never leaves a member worse off.
@@ -106,7 +107,8 @@ void World::fail_repairs(Member& member) {
   Disk& disk = member.disk();
   disk.limit_received_bytes(100);
   disk.set_checkpoint_damage(Damage::kHistory);
-  run_for(std::chrono::seconds(4));
+  if (!run_until(std::chrono::seconds(10), [&] { return disk.received_bytes() > 100; }))
+    verdict_.fail(Invariant::kProgress, "a damaged member receives no snapshot" + standing());
   const Index committed = oracle_.committed();
   const auto works = [&] {
     return member.node()->machine().applied() >= committed && disk.received_bytes() == 0;
@@ -115,6 +117,34 @@ void World::fail_repairs(Member& member) {
     verdict_.fail(Invariant::kProgress, "a failed repair stops its member or leaves a file" + standing());
   disk.limit_received_bytes(UINT64_MAX);
   disk.set_checkpoint_damage(Damage::kNone);
+}
+
+/// A member that lags or has lost its state waits until the snapshot fits, at no cost to the leader.
+void World::withhold_room(Member& member) {
+  member.crash();
+  Disk& disk = member.disk();
+  disk.set_room(100);
+  if (random_.chance(50)) disk.set_checkpoint_damage(Damage::kRows);
+  const Duration patience = options_.node.snapshot_patience;
+  run_for(patience + std::chrono::seconds(3));  // the others compact their logs
+  member.start();
+  const std::uint64_t incarnation = member.incarnation();
+  run_for(std::chrono::seconds(3));
+  const auto is_disturbed = [&] {
+    return !member.up() || member.incarnation() != incarnation || disk.received_bytes() > 0 ||
+           std::ranges::any_of(members_, [](const auto& each) { return each->disk().has_snapshot_copy(); });
+  };
+  if (run_until(2 * patience, is_disturbed))
+    verdict_.fail(Invariant::kProgress,
+                  "a snapshot that does not fit is retried or ends its member" + standing());
+
+  const Index committed = oracle_.committed();
+  const auto is_current = [&] { return member.serves() && member.node()->machine().applied() >= committed; };
+  if (run_until(std::chrono::seconds(1), is_current))
+    verdict_.fail(Invariant::kProgress, "a member has installed a snapshot that does not fit");
+  disk.set_room(UINT64_MAX);
+  if (!run_until(2 * patience, is_current))
+    verdict_.fail(Invariant::kProgress, "a member does not catch up when the snapshot fits" + standing());
 }
 
 }  // namespace holdfast::sim

@@ -123,6 +123,7 @@ class Member::Process final : public node::Loop,
   }
   void drop_history(Revision first) override { member_.disk_->drop_history(first); }
   std::uint64_t room_bytes() const override { return member_.disk_->room_bytes(); }
+  std::uint64_t file_bytes() const override { return member_.disk_->checkpoint_file_bytes(); }
   void set_priority(Priority priority) override { member_.disk_->set_checkpoint_priority(priority); }
   bool is_stalled() const override { return member_.disk_->is_checkpoint_stalled(); }
   void withdraw(Callback<void(std::vector<RowChange>)> withdrawn) override {

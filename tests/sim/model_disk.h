@@ -60,6 +60,10 @@ class ModelDisk final : public Disk {
   void set_sync_time(Duration time) override { pace_.set_sync_time(time); }
   void limit_received_bytes(std::uint64_t bytes) override { max_received_bytes_ = bytes; }
   std::uint64_t received_bytes() const override { return received_.size(); }
+  void set_room(std::uint64_t bytes) override { room_bytes_ = bytes; }
+  std::uint64_t room_bytes() const override { return room_bytes_; }
+  std::uint64_t checkpoint_file_bytes() const override { return to_file(checkpoint_).size(); }
+  bool has_snapshot_copy() const override { return !copies_.empty(); }
   void set_checkpoint_damage(Damage damage) override { damage_ = damage; }
   Damage checkpoint_damage() const override { return is_unwritable_ ? Damage::kRows : damage_; }
   bool is_checkpoint_unwritable() const override { return is_unwritable_; }
@@ -134,6 +138,7 @@ class ModelDisk final : public Disk {
   std::map<Index, raft::Entry> kept_;  // compacted entries
   std::optional<StoredLog> before_last_commit_;
   std::uint64_t max_received_bytes_ = UINT64_MAX;
+  std::uint64_t room_bytes_ = UINT64_MAX;
   Damage damage_ = Damage::kNone;
   bool is_unwritable_ = false;  // for this process
   std::deque<LogWrite> log_writes_;

@@ -151,6 +151,7 @@ class World {
   void skew_clock(Member& leader);
   void damage_checkpoint(Member& leader, Member& follower);
   void fail_repairs(Member& member);
+  void withhold_room(Member& member);
 
   /// Runs until `done` or the time is over. Returns: done().
   bool run_until(Duration most, const std::function<bool()>& done);

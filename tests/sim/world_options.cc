@@ -242,8 +242,10 @@ WorldOptions draw_drill(std::uint64_t seed) {
   options.disk.stall_percent = 0;
   options.network.loss_percent = options.network.duplicate_percent = options.network.straggler_percent = 0;
   options.node.checkpoint_interval = std::chrono::seconds(1);
-  if (options.drill == Drill::kDamagedCheckpoint)
+  if (options.drill == Drill::kDamagedCheckpoint) {
     options.node.log_bytes_kept = options.node.log_entries_kept = 0;
+    options.node.snapshot_patience = std::chrono::seconds(5);
+  }
   return options;
 }
 
