@@ -34,7 +34,7 @@ Result<std::unique_ptr<SpaceWatch>> SpaceWatch::open(SpaceOptions options) {
     std::unique_ptr<SpaceWatch> watch(new SpaceWatch(std::move(options)));
     watch->free_bytes_ = watch->options_.files->free_bytes(watch->options_.directory);
     if (watch->free_bytes_ < kRoomToOpen) {
-      watch->give_up(watch->reserve_);
+      watch->is_reserve_lent_ = watch->give_up(watch->reserve_);
       watch->give_up(watch->ballast_);
     }
     return watch;
@@ -44,6 +44,7 @@ Result<std::unique_ptr<SpaceWatch>> SpaceWatch::open(SpaceOptions options) {
 }
 
 void SpaceWatch::look() {
+  if (std::exchange(is_reserve_lent_, false) && left_ > DiskSpace::kReserve) hold_back(reserve_);
   if (reserve_wanted_.exchange(false, std::memory_order_relaxed) && give_up_reserve()) return;
   const std::uint64_t free_bytes = options_.files->free_bytes(options_.directory);
   set(space_with(free_bytes), free_bytes);

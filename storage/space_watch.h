@@ -38,7 +38,7 @@ struct SpaceOptions {
 class SpaceWatch {
  public:
   /// Takes over what an earlier process held back, or gives it up if there is no room to open the databases.
-  /// Errors: kStorage.
+  /// The first look() then restores the reserve, before another program takes its space. Errors: kStorage.
   static Result<std::unique_ptr<SpaceWatch>> open(SpaceOptions options);
 
   /// `changed` is told on the loop each time Space::left changes. Requires: the log's thread does not run
@@ -90,9 +90,7 @@ class SpaceWatch {
   explicit SpaceWatch(SpaceOptions options);
   bool give_up(HeldBack& file);
   bool hold_back(HeldBack& file);
-  /// From here on there is enough; a quarter above the threshold, so that it does not change with every
-  /// write.
-  std::uint64_t enough_bytes() const { return options_.threshold_bytes + options_.threshold_bytes / 4; }
+  std::uint64_t enough_bytes() const { return node::Space::enough_bytes(options_.threshold_bytes); }
   raft::DiskSpace space_with(std::uint64_t free_bytes);
   void set(raft::DiskSpace left, std::uint64_t free_bytes);
 
@@ -101,6 +99,7 @@ class SpaceWatch {
   raft::DiskSpace left_ = raft::DiskSpace::kEnough;
   HeldBack reserve_;
   HeldBack ballast_;
+  bool is_reserve_lent_ = false;  // to open the databases
   std::atomic<std::uint64_t> free_bytes_ = 0;
   std::atomic<bool> checkpoint_waits_ = false;
   std::atomic<bool> reserve_wanted_ = false;

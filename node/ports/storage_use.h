@@ -34,6 +34,9 @@ struct Space {
   std::uint64_t free_bytes = 0;
   std::uint64_t threshold_bytes = 0;  ///< fewer free bytes are DiskSpace::kLow
 
+  /// A shortage ends a quarter above the threshold, so that the level does not change with every write.
+  static std::uint64_t enough_bytes(std::uint64_t threshold) { return threshold + threshold / 4; }
+
   friend bool operator==(const Space&, const Space&) = default;
 };
 

@@ -510,12 +510,13 @@ void LogDatabase::write_copy(const std::string& path) {
   storage::write_copy(*connection_, path);
 }
 
-void LogDatabase::shrink() {
+bool LogDatabase::shrink(std::size_t most_rows) {
   begin();
-  table_->remove_free_rows();
+  const bool has_more = table_->remove_free_rows(most_rows);
   commit();
-  connection_->execute("VACUUM");
-  checkpoint_wal(WalCheckpoint::kTruncate);
+  if (!has_more) connection_->execute("VACUUM");
+  checkpoint_wal(has_more ? WalCheckpoint::kPassive : WalCheckpoint::kTruncate);
+  return has_more;
 }
 
 }  // namespace holdfast::storage

@@ -103,8 +103,9 @@ class LogDatabase {
   };
   Room room();
   /// Gives the file system back what is free, for good. Cost: a copy of what is used, in memory too.
-  /// Requires: no transaction.
-  void shrink();
+  /// Removing a free row takes a page of the write-ahead log, so one call removes at most `most_rows`.
+  /// Requires: no transaction. Returns: true if another call is needed.
+  bool shrink(std::size_t most_rows = SIZE_MAX);
   /// What it holds: storage::write_copy(). Requires: no transaction.
   void write_copy(const std::string& path);
 

@@ -6,6 +6,10 @@
 namespace holdfast::storage {
 namespace {
 
+// On a full disk, one step of shrinking removes so many rows, and needs about so much space.
+constexpr std::size_t kShrinkStepRows = 64;
+constexpr std::uint64_t kShrinkStepBytes = 512 << 10;
+
 std::size_t bytes_of(const LogJob& job) {
   std::size_t bytes = 0;
   const auto* write = std::get_if<LogWrite>(&job.what);
@@ -212,15 +216,21 @@ Maintenance SqliteLogStore::tidy() {
   const bool at_rest = looks_since_work_ > 0;
   // Light traffic neither rests nor writes many bytes.
   const Instant now = options_.clock ? options_.clock() : Instant();
+  bool is_short = false;
   if (retried || at_rest || now >= next_space_check_ || unwatched_ >= options_.unwatched_bytes ||
       options_.space->has_news()) {
     unwatched_ = 0;
     next_space_check_ = now + kAskAgain;
     options_.space->look();
+    is_short = options_.space->is_short();
   }
   checkpoint_wal_if_due();
-  shrink_if_quiet();
-  return Maintenance::kPollLater;
+  // The first look comes right behind the work, however often there is some.
+  if (++looks_since_work_ == 2) count_use();
+  const bool is_quiet = looks_since_work_ == kLooksUntilQuiet;
+  if (!(is_quiet || is_short) || !shrink(is_quiet)) return Maintenance::kPollLater;
+  next_space_check_ = now;
+  return Maintenance::kMoreNow;
 }
 
 void SqliteLogStore::checkpoint_wal_if_due() {
@@ -242,21 +252,24 @@ bool SqliteLogStore::checkpoint_wal(WalCheckpoint mode) {
   }
 }
 
-void SqliteLogStore::shrink_if_quiet() {
-  // The first look comes right behind the work, however often there is some.
-  if (++looks_since_work_ == 2) count_use();
-  if (looks_since_work_ != kLooksUntilQuiet) return;
+/// A disk that is short of space cannot wait for a quiet time, which locks and leases may never allow.
+/// Returns: true if more steps follow.
+bool SqliteLogStore::shrink(bool is_quiet) {
+  bool has_more = false;
   try {
     const LogDatabase::Room room = database_.room();
-    if (room.free < options_.shrink_from_bytes || room.free < room.used || database_.kept_bytes() > 0) return;
-    database_.shrink();
+    if (room.free < options_.shrink_from_bytes || room.free < room.used || database_.kept_bytes() > 0)
+      return false;
+    // Repeated attempts must not take the space that a cleanup needs.
+    if (!is_quiet && !options_.space->has_free(room.used + kShrinkStepBytes)) return false;
+    has_more = database_.shrink(options_.space->is_short() ? kShrinkStepRows : SIZE_MAX);
   } catch (const DiskFull&) {
-    // It takes space to make space: the file stays as it is until the log was written to again, and what was
-    // written in vain is given back.
+    // It takes space to make space: the file stays as it is, and what was written in vain is given back.
     database_.rollback();
     checkpoint_wal(WalCheckpoint::kTruncate);
   }
   count_use();
+  return has_more;
 }
 
 void SqliteLogStore::verify_if_due() {

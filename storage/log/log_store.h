@@ -134,7 +134,7 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   bool make_room();
   void checkpoint_wal_if_due();
   bool checkpoint_wal(WalCheckpoint mode);
-  void shrink_if_quiet();
+  bool shrink(bool is_quiet);
   void verify_if_due();
   void count_use();
   void carry_out(const LogWrite& write);

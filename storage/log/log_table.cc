@@ -128,8 +128,9 @@ std::size_t LogTable::free_bytes() const {
   return bytes;
 }
 
-void LogTable::remove_free_rows() {
-  for (; free_ > 0; --free_, rows_.pop_front()) remove_row(rows_.front());
+bool LogTable::remove_free_rows(std::size_t most) {
+  for (; free_ > 0 && most > 0; --free_, --most, rows_.pop_front()) remove_row(rows_.front());
+  return free_ > 0;
 }
 
 void LogTable::remove_row(const Row& row) { remove_.bind(0, row.slot).run(); }

@@ -94,7 +94,8 @@ class LogTable {
 
   /// Of rows that can be written over.
   std::size_t free_bytes() const;
-  void remove_free_rows();
+  /// Returns: true if free rows remain.
+  bool remove_free_rows(std::size_t most = SIZE_MAX);
 
  private:
   struct Row {
