@@ -129,9 +129,10 @@ class Node {
   /// How far this member's clock is ahead of the other members' clocks.
   milliseconds clock_skew() const;
 
-  /// Writes a checkpoint of all that is applied here by now, as soon as it can; `durable` runs once there is
+  /// Writes a checkpoint of all that is applied here by now, as soon as it can; `done` runs once there is
   /// one, and never if this member stops before. The rows of the configuration may lag behind its history.
-  void write_checkpoint(Callback<void()> durable);
+  /// Errors: kDiskFull.
+  void write_checkpoint(Callback<void(Result<void>)> done);
 
   // --- For people ---
   MemberId id() const;

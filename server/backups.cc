@@ -90,25 +90,14 @@ void Backups::make(Callback<void(Result<node::BackupFile>)> done) {
 
 void Backups::checkpoint(std::uint64_t id) {
   if (checkpoints_.stopped()) return;
-  awaiting_checkpoint_.insert(id);
-  auto stalled = [post = post_, task = lifetime_.guard([this] { checkpoint_stalled(); })]() mutable {
-    post(std::move(task));
-  };
-  checkpoints_.run([stalled = std::move(stalled)](storage::CheckpointFiles& files) mutable {
-    files.stalled = std::move(stalled);
-  });
-  node_.write_checkpoint(lifetime_.guard([this, id] {
-    if (awaiting_checkpoint_.erase(id) > 0) pin(id);
+  node_.write_checkpoint(lifetime_.guard([this, id](const Result<void>& written) {
+    if (stopped_) return;
+    written ? pin(id) : made(id, fail(no_space_for_backup()));
   }));
 }
 
-void Backups::checkpoint_stalled() {
-  for (const std::uint64_t id : std::exchange(awaiting_checkpoint_, {}))
-    made(id, fail(no_space_for_backup()));
-}
-
 void Backups::pin(std::uint64_t id) {
-  if (stopped_ || checkpoints_.stopped()) return;
+  if (checkpoints_.stopped()) return;
   checkpoints_.pin(lifetime_.guard([this, id](Result<storage::SnapshotCopies::Pin> pinned) {
     if (!pinned) return made(id, fail(pinned.error()));
     write(id, *std::move(pinned));

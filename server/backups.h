@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "node/lifetime.h"
@@ -47,7 +46,6 @@ class Backups final : public node::Backups {
  private:
   class Backup;
   void checkpoint(std::uint64_t id);
-  void checkpoint_stalled();
   void pin(std::uint64_t id);
   void write(std::uint64_t id, storage::SnapshotCopies::Pin pin);
   void made(std::uint64_t id, Result<node::BackupFile> file);
@@ -63,7 +61,6 @@ class Backups final : public node::Backups {
   bool stopped_ = false;
   std::uint64_t last_id_ = 0;
   std::map<std::uint64_t, std::unique_ptr<Backup>> backups_;
-  std::set<std::uint64_t> awaiting_checkpoint_;
   node::Lifetime lifetime_;
 };
 

@@ -16,6 +16,9 @@ namespace {
 // The leader delays all writes while the backlog is full, so a longer time would hold up lock handovers.
 constexpr Duration kStalledAfter = std::chrono::seconds(2);
 
+// Long enough for a retry with the disk's reserve, and shorter than etcdctl's timeout.
+constexpr Duration kMaxWaitForSpace = std::chrono::seconds(3);
+
 // One checkpoint migrates this much, so that the migration of a large state never keeps a disk busy.
 constexpr std::size_t kMigratedBytes = 8 << 20;
 
@@ -74,13 +77,26 @@ void Checkpointer::run_if_due() {
   if (state_ == State::kSuspended) return;
   measure_window();
   drop_history();  // a pin may have ended
-  if (state_ == State::kCommitting && store_.is_stalled() &&
-      (!is_cleaning_ || resting_ || has_new_compaction()))
-    store_.withdraw(lifetime_.guard([this](std::vector<RowChange> rows) { withdrawn(std::move(rows)); }));
-  if (state_ != State::kIdle) return;
-  if (is_backlogged()) compact();
+  if (is_space_low() || (state_ == State::kIdle && is_backlogged())) compact();
+  if (state_ != State::kIdle) return handle_full_disk();
   if (is_space_low() && has_new_compaction()) start_cleanup({});
   if (is_cleaning_ || is_urgent() || pace_.begins(rows(), loop_.now())) begin();
+}
+
+/// Withdraws a stalled checkpoint if the next attempt can be smaller, and otherwise ends the waits for it.
+void Checkpointer::handle_full_disk() {
+  const bool is_stalled = state_ == State::kCommitting && store_.is_stalled();
+  const bool is_log_stalled =
+      state_ == State::kWaitingForLog && driver_.own_disk_space() == raft::DiskSpace::kNone;
+  if (is_stalled && (!is_cleaning_ || resting_ || has_new_compaction())) {
+    store_.withdraw(lifetime_.guard([this](std::vector<RowChange> rows) { withdrawn(std::move(rows)); }));
+  } else if ((is_stalled || is_log_stalled) && loop_.now() >= begun_ + kMaxWaitForSpace) {
+    const Result<void> full =
+        fail(Errc::kDiskFull,
+             "not enough disk space for a checkpoint; free some space, or delete keys and compact");
+    tell(writing_, full);
+    tell(wanted_, full);
+  }
 }
 
 bool Checkpointer::holds_compacted_history() const {
@@ -243,9 +259,9 @@ void Checkpointer::checkpoint_durable() {
 }
 
 /// On a later turn: whoever is told may want the next one.
-void Checkpointer::tell(std::vector<Callback<void()>>& durable) {
-  for (auto& each : std::exchange(durable, {})) {
-    loop_.post(lifetime_.guard([each = std::move(each)]() mutable { each(); }));
+void Checkpointer::tell(std::vector<Written>& waiting, const Result<void>& result) {
+  for (auto& each : std::exchange(waiting, {})) {
+    loop_.post(lifetime_.guard([each = std::move(each), result]() mutable { each(result); }));
   }
 }
 
@@ -277,10 +293,11 @@ void Checkpointer::compact() {
   described_.erase(described_.begin(),
                    described_.lower_bound(std::min(served.value_or(checkpoint_index_), checkpoint_index_)));
 
-  // The newest entries can fill much of a small disk, so a cleanup keeps only those that a member needs.
+  // The newest entries can fill much of a small disk, so a full disk keeps only those that a member needs.
   const Index unneeded =
-      is_cleaning_ ? std::min({checkpoint_index_, driver_.held_by_all(), served.value_or(checkpoint_index_)})
-                   : Index();
+      is_cleaning_ || is_space_low()
+          ? std::min({checkpoint_index_, driver_.held_by_all(), served.value_or(checkpoint_index_)})
+          : Index();
   const Index through =
       std::max({compacted_, unneeded, retention_.through(driver_.held_by_all(), std::nullopt),
                 driver_.compaction_point(options_.backlog_bytes / 4, checkpoint_index_)});
@@ -301,8 +318,8 @@ WritePace Checkpointer::write_pace() const {
   return node::write_pace(unsaved_bytes(), window_bytes_, std::max(last_duration_, elapsed));
 }
 
-void Checkpointer::write(Callback<void()> durable) {
-  wanted_.push_back(std::move(durable));
+void Checkpointer::write(Written done) {
+  wanted_.push_back(std::move(done));
   run_if_due();
 }
 

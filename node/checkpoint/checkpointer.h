@@ -9,6 +9,7 @@
 #include "base/callback.h"
 #include "base/ids.h"
 #include "base/logging.h"
+#include "base/result.h"
 #include "base/time.h"
 #include "node/checkpoint/checkpoint_pace.h"
 #include "node/driver.h"
@@ -58,6 +59,7 @@ class Checkpointer {
   using Served = std::function<std::optional<Index>()>;
   /// The lowest revision whose change somebody may read.
   using Read = std::function<Revision()>;
+  using Written = Callback<void(Result<void>)>;
 
   Checkpointer(Options options, Loop& loop, CheckpointStore& store, state::Machine& machine, Driver& driver,
                LogSink& logging, Served served, Read read);
@@ -70,9 +72,9 @@ class Checkpointer {
   void start() { adopt_history(); }
   /// Begins a checkpoint if one is due, and removes the history that is not needed.
   void run_if_due();
-  /// Begins one as soon as it can, if there is anything new; `durable` runs once all that is applied by now
-  /// is in a durable one.
-  void write(Callback<void()> durable);
+  /// Begins one as soon as it can, if there is anything new; `done` runs once all that is applied by now
+  /// is in a durable one. Errors: kDiskFull.
+  void write(Written done);
   /// As write(), for the last checkpoint: the rows of the configuration are brought up whole if that does not
   /// take long, and while suspended there is none.
   void finish(Callback<void()> done);
@@ -120,6 +122,7 @@ class Checkpointer {
   bool has_new_compaction() const { return first_read() > cleaned_below_ && holds_compacted_history(); }
   bool is_space_low() const { return driver_.own_disk_space() != raft::DiskSpace::kEnough; }
   void measure_window();
+  void handle_full_disk();
   void withdrawn(std::vector<RowChange> rows);
   void start_cleanup(std::vector<RowChange> unwritten);
   state::Machine::Walk next_walk() const;
@@ -131,7 +134,7 @@ class Checkpointer {
   void go_on();
   void take_slice();
   void checkpoint_durable();
-  void tell(std::vector<Callback<void()>>& durable);
+  void tell(std::vector<Written>& waiting, const Result<void>& result = {});
   void trim_history();
   void drop_history();
   void compact();
@@ -170,8 +173,8 @@ class Checkpointer {
   Revision checkpoint_needs_{1};             // the newest durable checkpoint needs the history from here on
   Revision history_needed_{1};               // as the store knows
   Callback<void()> resting_;                 // told instead of the next checkpoint's beginning
-  std::vector<Callback<void()>> wanted_;     // wait for the next checkpoint
-  std::vector<Callback<void()>> writing_;    // wait for this one
+  std::vector<Written> wanted_;              // wait for the next checkpoint
+  std::vector<Written> writing_;             // wait for this one
   std::vector<Callback<void()>> finished_;   // wait for the next checkpoint, which is the last
   std::vector<Callback<void()>> finishing_;  // wait for this one
   Lifetime lifetime_;

@@ -106,8 +106,10 @@ void HashKeys::start(Loop& loop, node::Node& node, node::FairTaskQueue& answers,
 void WriteCheckpoint::start(node::Node& node, Pending pending) const {
   pending.reached(Pending::Point::kQueued);
   const Revision written = node.machine().revision();
-  node.write_checkpoint(
-      [written, pending = std::move(pending)]() mutable { pending.end(Answer(state::Done{written})); });
+  node.write_checkpoint([written, pending = std::move(pending)](Result<void> result) mutable {
+    if (!result) return pending.end(fail(std::move(result.error())));
+    pending.end(Answer(state::Done{written}));
+  });
 }
 
 void MakeBackup::start(node::Node& node, const MemberInfo& member, Duration within, Pending pending) const {

@@ -375,7 +375,6 @@ bool SqliteCheckpointStore::met_full_disk() {
   if (priority_ == Priority::kHigh && (!is_emptied || !options_.space->has_free(3 * kWalStepBytes)))
     options_.space->want_reserve();
   is_stalled_ = !steps_.empty();
-  if (is_stalled_ && on_.stalled) std::exchange(on_.stalled, {})();
   return true;
 }
 
@@ -487,6 +486,7 @@ void SqliteCheckpointStore::count_use() {
   const std::uint64_t history = std::min(on_.checkpoint->history_bytes(), space.used_bytes());
   history_bytes_.store(history, std::memory_order_relaxed);
   state_bytes_.store(space.used_bytes() - history, std::memory_order_relaxed);
+  file_bytes_.store(space.bytes, std::memory_order_relaxed);
   unused_bytes_.store(space.unused_bytes + wal_bytes(on_.checkpoint->wal_file_frames()),
                       std::memory_order_relaxed);
 }

@@ -44,7 +44,6 @@ struct CheckpointFiles {
   std::unique_ptr<CheckpointDatabase> next;  ///< received and ready; takes the place of `checkpoint`
   /// These wait for a complete verification, which then runs without pauses.
   std::vector<Callback<void(Result<void>)>> verifying = {};
-  Callback<void()> stalled = {};  ///< runs once, at the next attempt to write a checkpoint that does not fit
 };
 
 /// One of these, in the order in which they were asked for.
@@ -128,6 +127,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   void drop_history(Revision first) override;
   std::uint64_t room_bytes() const override;
   std::uint64_t size_bytes() const override { return history_bytes_ + state_bytes_; }
+  std::uint64_t file_bytes() const override { return file_bytes_; }
   void set_priority(Priority priority) override;
   bool is_stalled() const override { return is_stalled_; }
   void withdraw(Callback<void(std::vector<RowChange>)> withdrawn) override;
@@ -221,7 +221,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   std::atomic<std::uint64_t> frames_written_ = 0;
   node::WriteCounters counters_;
   Verification verification_{options_.clock, options_.logging, counters_};  // the store's thread uses it
-  std::atomic<std::uint64_t> history_bytes_ = 0, state_bytes_ = 0, unused_bytes_ = 0;
+  std::atomic<std::uint64_t> history_bytes_ = 0, state_bytes_ = 0, unused_bytes_ = 0, file_bytes_ = 0;
   Worker<CheckpointJob> worker_;  // last: its thread ends before the rest goes
 };
 
