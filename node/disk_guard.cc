@@ -17,6 +17,9 @@ using raft::DiskSpace;
 // Between two attempts to transfer the leadership, in election timeouts.
 constexpr int kTransferInterval = 10;
 
+// A follower's log may grow by this much even if nothing is free, because the disk's reserve holds it.
+constexpr std::uint64_t kMinLogGrowthBytes = 256 << 10;
+
 const char* text_of(DiskSpace space) {
   switch (space) {
     case DiskSpace::kNone:
@@ -62,6 +65,7 @@ DiskSpace space_for(const state::Operation& operation, const state::Machine& mac
 void DiskGuard::space_changed(Space space, Instant now) {
   const DiskSpace before = std::exchange(space_, space).left;
   if (space.left == before) return;
+  if (before == DiskSpace::kEnough) least_log_bytes_ = driver_.log_bytes();
   const bool enough = space.left == DiskSpace::kEnough;
   logging_.write(enough ? LogLevel::kInfo : LogLevel::kError, enough ? "space_back" : "space_low",
                  {{"left", text_of(space.left)},
@@ -95,6 +99,18 @@ Result<void> DiskGuard::admit(const state::Command& command, const NetEffect* ne
   return fail(Errc::kDiskFull, "disk space is low on " + members +
                                    "; new data is rejected until you free some space there, but reads, "
                                    "deletes, lock releases and leases still work");
+}
+
+bool DiskGuard::follows_while_short(const CheckpointStore& store) {
+  if (space_.left == DiskSpace::kEnough || space_.left == DiskSpace::kNone) return false;
+  const std::size_t log_bytes = driver_.log_bytes();
+  least_log_bytes_ = std::min(least_log_bytes_, log_bytes);
+  // Checkpoints may take half of the threshold, and a quarter remains for the cleanup.
+  const std::uint64_t growth_bytes = std::min(space_.free_bytes, space_.threshold_bytes) / 4;
+  if (log_bytes - least_log_bytes_ < std::max(growth_bytes, kMinLogGrowthBytes)) return true;
+  const bool lacks_only_checkpoint_space =
+      space_.left == DiskSpace::kLow && store.is_stalled() && store.room_bytes() > 0;
+  return lacks_only_checkpoint_space && log_bytes <= options_.bounds.checkpoint_backlog_bytes;
 }
 
 void DiskGuard::run(Instant now) {

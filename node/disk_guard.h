@@ -6,6 +6,7 @@
 #include "node/driver.h"
 #include "node/memory/net_effect.h"
 #include "node/options.h"
+#include "node/ports/checkpoint_store.h"
 #include "node/ports/storage_use.h"
 #include "node/shutdown.h"
 #include "state/command.h"
@@ -33,6 +34,9 @@ class DiskGuard {
   /// `net`: if not null, a command that mostly deletes counts as a delete.
   /// Errors: kDiskFull; kUnavailable during a leadership transfer.
   Result<void> admit(const state::Command& command, const NetEffect* net) const;
+  /// Whether this follower is short of space, but accepts commands although the majority does not need it. It
+  /// must store every earlier entry to reach the delete and the compaction that free its disk.
+  bool follows_while_short(const CheckpointStore& store);
 
   void start_leading(Instant now) { next_transfer_ = space_.left == raft::DiskSpace::kEnough ? kNever : now; }
   void stop_leading() { next_transfer_ = kNever; }
@@ -54,7 +58,8 @@ class DiskGuard {
   LogSink& logging_;
 
   Space space_;
-  Instant next_transfer_ = kNever;  // set while this member leads and is low on space
+  std::size_t least_log_bytes_ = 0;  // since space became short
+  Instant next_transfer_ = kNever;   // set while this member leads and is low on space
 };
 
 }  // namespace holdfast::node
