@@ -25,6 +25,12 @@ Condition no_leader(const Facts& facts) {
   return {"no_leader", std::move(reason)};
 }
 
+Condition snapshot_does_not_fit(const Facts& facts) {
+  const std::string missing = std::to_string((facts.snapshot_missing_bytes >> 20) + 1) + " MiB";
+  return {"short_of_space", "cannot catch up: the leader's snapshot does not fit on its data disk; free " +
+                                missing + " there, or delete keys and compact"};
+}
+
 Condition waits_for_founders(const Facts& facts) {
   std::string names;
   for (const std::string& name : facts.awaited_founders) names += (names.empty() ? "" : ", ") + name;
@@ -34,6 +40,17 @@ Condition waits_for_founders(const Facts& facts) {
               names +
               "; start these members. If you use --cluster, you can also restart all members with a list "
               "that omits them"};
+}
+
+/// Omits Space::free_bytes, which is as old as the last change of the level.
+std::string space_reason(const Space& space) {
+  if (space.left == raft::DiskSpace::kNone) {
+    return "rejects writes, even deletes: its data disk is full; remove other files or enlarge the volume, "
+           "and writes resume without a restart";
+  }
+  const std::uint64_t mebibytes = (Space::enough_bytes(space.threshold_bytes) + (1 << 20) - 1) >> 20;
+  return "rejects writes until its data disk has " + std::to_string(mebibytes) +
+         " MiB free and its next checkpoint fits; free some space, or delete keys and run 'holdfast compact'";
 }
 
 }  // namespace
@@ -89,10 +106,9 @@ std::vector<Condition> conditions_of(const Facts& facts) {
                      "initial members, and start none with --hold-feature-level"});
   }
   if (facts.space.left != raft::DiskSpace::kEnough) {
-    found.push_back(
-        {"short_of_space", "rejects writes: only " + std::to_string(facts.space.free_bytes >> 20) +
-                               " MiB are free on its data disk, and it needs " +
-                               std::to_string(facts.space.threshold_bytes >> 20) + " MiB; free some space"});
+    found.push_back({"short_of_space", space_reason(facts.space)});
+  } else if (facts.snapshot_missing_bytes > 0) {
+    found.push_back(snapshot_does_not_fit(facts));
   }
   if (facts.leads && facts.backlog > 0 && facts.backlog_age > kTolerableLag) {
     found.push_back({"stalled", "is the leader but has committed nothing for " + seconds(facts.backlog_age) +
