@@ -189,7 +189,9 @@ class CompactionCall final : public Work {
     calls_.ask(NewestRevision{}, options_, [this](Result<Answer> answer) {
       if (!answer) return responder_.end(status_of(answer.error()));
       newest_ = std::get<Position>(*answer).revision;
-      compact();
+      calls_.ask(CheckHealth{}, options_, [this](const Result<Answer>& health) {
+        compact(health && is_short_of_space(std::get<Health>(*health)));
+      });
     });
   }
 
@@ -200,13 +202,21 @@ class CompactionCall final : public Work {
     return first > Revision(1) ? static_cast<std::int64_t>(first.value()) : -1;
   }
 
-  void compact() {
-    if (revision_ <= last()) return responder_.end(refusals::kCompacted.status());
+  static bool is_short_of_space(const Health& health) {
+    return std::ranges::any_of(health.conditions,
+                               [](const auto& each) { return each.name == "short_of_space"; });
+  }
+
+  /// etcd also frees the values that the revision itself deleted or replaced, and its remedy for a full disk
+  /// relies on that. Here those values belong to the revision's changes, so `frees_space` removes these too.
+  void compact(bool frees_space) {
+    if (revision_ <= last() - (frees_space && revision_ > 0 ? 1 : 0))
+      return responder_.end(refusals::kCompacted.status());
     if (revision_ > static_cast<std::int64_t>(newest_.value())) {
       return responder_.end(refusals::kFutureRevision.status());
     }
     if (revision_ == 0) return succeed();
-    const Revision first(static_cast<std::uint64_t>(revision_));
+    const Revision first(static_cast<std::uint64_t>(revision_) + (frees_space ? 1 : 0));
     calls_.ask(Compact{first}, options_, [this, first](Result<Answer> answer) {
       if (!answer) return responder_.end(status_of(answer.error()));
       // Another compaction, of which this member had not heard.
