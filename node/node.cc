@@ -54,7 +54,7 @@ void Node::transfer_leadership(MemberId to, Duration timeout, Callback<void(Resu
   impl_->transfer_leadership(to, timeout, std::move(done));
 }
 
-void Node::write_checkpoint(Callback<void()> durable) { impl_->write_checkpoint(std::move(durable)); }
+void Node::write_checkpoint(Callback<void(Result<void>)> done) { impl_->write_checkpoint(std::move(done)); }
 
 Grants& Node::grants() { return impl_->grants_; }
 WatchHub& Node::watches() { return impl_->watches_; }

@@ -60,7 +60,7 @@ class Node::Impl final : public DriverListener {
   void change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
                          std::string user);
   void transfer_leadership(MemberId to, Duration timeout, MembershipCalls::Transferred done);
-  void write_checkpoint(Callback<void()> durable);
+  void write_checkpoint(Callback<void(Result<void>)> done);
 
   // Into the log.
   void propose_duty(state::Operation operation, Callback<void()> settled);

@@ -53,7 +53,7 @@ void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
   if (const std::optional<Index> applied = repair_grants_.awaited(checkpointer_.newest())) {
     // An idle cluster needs an entry before it can have a newer checkpoint.
     if (machine_->applied() <= *applied) return propose_duty(state::CompareStates{}, [] {});
-    checkpointer_.write([this] {
+    checkpointer_.write([this](const Result<void>&) {
       run_sender();
       settle();
     });
