@@ -93,6 +93,16 @@ const std::vector<Case> kCases = {
      [](Facts& facts) { facts.disputed = true; },
      {"state_disputed"},
      "no majority"},
+    {"a checkpoint that does not fit",
+     [](Facts& facts) {
+       facts.space = {raft::DiskSpace::kLow, 100 << 20, 64 << 20};
+     },
+     {"short_of_space"},
+     "until its data disk has 80 MiB free and its next checkpoint fits"},
+    {"a disk without a reserve",
+     [](Facts& facts) { facts.space.left = raft::DiskSpace::kNone; },
+     {"short_of_space"},
+     "remove other files"},
     {"a full disk, and no leader",
      [](Facts& facts) {
        facts.freshness.leaderless = seconds(0);

@@ -94,8 +94,12 @@ TEST_CASE_METHOD(Writing, "a checkpoint that does not fit gives way to a compact
   checkpoints.open_rows.clear();
   propose(config::Delete{config::KeyRange::prefix("/k"), {}});
   const Revision deleted = node.machine().revision();
-  bool is_durable = false;
-  node.write_checkpoint([&is_durable] { is_durable = true; });
+  std::optional<Result<void>> written;
+  const auto write = [&] {
+    written.reset();
+    node.write_checkpoint([&written](Result<void> result) { written = std::move(result); });
+  };
+  write();
   const auto is_withdrawn = [this] {
     checkpoints.stalled = true;
     pass(node, seconds(2));
@@ -107,15 +111,20 @@ TEST_CASE_METHOD(Writing, "a checkpoint that does not fit gives way to a compact
   CHECK(is_withdrawn());
   CHECK(checkpoints.open_rows.size() < 50);
   CHECK_FALSE(is_withdrawn());  // the next attempt would be no smaller
+  CHECK_FALSE(written);
+  pass(node, seconds(3));
+  REQUIRE((written && !*written));
+  CHECK(written->error().code == Errc::kDiskFull);
   propose(state::CompactHistory{deleted.next()});
+  write();
   CHECK(is_withdrawn());
   CHECK(checkpoints.open_history.at(deleted).changes.size() < 400);
   CHECK(checkpoints.dropped.empty());
-  CHECK_FALSE(is_durable);
+  CHECK_FALSE(written);
 
   checkpoints.sync();
   settle();
-  CHECK(is_durable);
+  CHECK((written && *written));
   CHECK(checkpoints.dropped == Revisions{deleted});  // the rows still lack the deletion
   write_checkpoints();
   CHECK(checkpoints.dropped.back() == deleted.next());
@@ -142,7 +151,7 @@ TEST_CASE_METHOD(Writing, "a shutdown does not wait for many lagging rows that h
 TEST_CASE_METHOD(Writing, "a checkpoint that is asked for has all that is applied by then") {
   int durable = 0;
   const auto write = [&] {
-    node.write_checkpoint([&durable] { ++durable; });
+    node.write_checkpoint([&durable](const Result<void>& result) { durable += result ? 1 : 0; });
     settle();
   };
   write();

@@ -464,6 +464,34 @@ TEST_CASE("history is read wherever a checkpoint meets a full disk") {
   for (std::uint64_t k = 1; k <= all; ++k) live(k);
 }
 
+TEST_CASE("a busy log on a full disk returns far more space than is free") {
+  Watched here(6);
+  here.disk.set_capacity(80 * kMiB);
+  here.watch(2 * kMiB, 0);
+  ByHand* hand = nullptr;
+  LogStoreOptions options = here.log_options();
+  options.runner = [&] { return std::make_unique<ByHand>(hand); };
+  options.wal_checkpoint_bytes = 100'000;
+  options.unwatched_bytes = 0;
+  auto log = *SqliteLogStore::open(std::move(options));
+  log->start();
+  std::uint64_t index = 0;
+  const auto write = [&](int count, std::size_t bytes) {
+    for (int i = 0; i < count; ++i) {
+      log->write(std::nullopt, large(++index, bytes), {});
+      hand->turn();
+    }
+  };
+  write(1300, 3000);
+  here.disk.set_capacity(here.disk.used_bytes() + 1'500'000);
+  log->compact(Index(index), Term(1), {{{MemberId(1), "n1", "a:1"}}, {}, {}});
+  write(30, 10);
+  CHECK(here.disk.free_bytes() > 5 * kMiB);
+  log->stop();
+  log.reset();
+  CHECK((*SqliteLogStore::open(here.log_options()))->take_contents().entries.size() == 30);
+}
+
 TEST_CASE("a log that nothing was written to for some seconds gives back the space that it does not need") {
   Watched here(6);
   here.watch(1000, 1000);
