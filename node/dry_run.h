@@ -13,6 +13,9 @@ namespace holdfast::node {
 using Growth = std::map<std::string, std::int64_t>;
 /// The name of the memory quota in a Growth.
 inline const std::string kWholeState;
+/// Further totals that a dry run passes on to the next one. The name of a quota cannot contain a tab.
+inline const std::string kHistoryTotal = "\thistory";  ///< the part of kWholeState that compaction frees
+inline const std::string kWrittenTotal = "\twritten";  ///< the size of the written keys and values
 
 inline std::int64_t growth_of(const Growth& growth, const std::string& quota) {
   const auto found = growth.find(quota);
@@ -34,6 +37,7 @@ struct DryRun {
 
   std::vector<Violation> violations;  ///< of rules. If there are any, the quotas were not checked.
   Growth growth;                      ///< of this transaction and the earlier parts of the same change
+  std::vector<std::string> warnings = {};
 };
 
 }  // namespace holdfast::node

@@ -1,8 +1,10 @@
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "base/seeded_bug.h"
+#include "base/text.h"
 #include "node/node_impl.h"
 
 /// The checks that a command passes before it is proposed, and the dry run of those checks.
@@ -54,6 +56,28 @@ std::vector<DryRun::Violation> violating_steps(RuleGuard& guard, const std::vect
   return found;
 }
 
+/// Compares the writes of a dry run with the space that this member's disk has until it is low.
+struct DiskForecast {
+  /// A write can be in the log, the history, its row and a write-ahead log at the same time.
+  static constexpr std::uint64_t kMaxCopies = 4;
+
+  const Options& options;
+  std::uint64_t room_bytes;
+
+  /// Counts one copy in the checkpoint, and one in the part of the log that is kept.
+  Result<void> admit_after(const Growth& earlier) const {
+    const std::uint64_t written = grown_by(0, growth_of(earlier, kWrittenTotal));
+    if (written + std::min<std::uint64_t>(written, options.log_bytes_kept) <= room_bytes) return {};
+    return fail(Errc::kDiskFull, "disk space would be low on " + options.name + ": the first " +
+                                     size_text(written) + " and their copy in the log fill the available " +
+                                     size_text(room_bytes) +
+                                     "; free some space there, or write fewer keys at a time");
+  }
+  bool is_tight_after(const Growth& earlier) const {
+    return grown_by(0, growth_of(earlier, kWrittenTotal)) > room_bytes / kMaxCopies;
+  }
+};
+
 }  // namespace
 
 void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::Done done) {
@@ -82,10 +106,15 @@ Result<DryRun> Node::Impl::dry_run(state::Command command, const Growth& earlier
     if (verdict.violations.empty()) return fail(allowed.error());
     return verdict;
   }
-  const auto pending = static_cast<std::int64_t>(proposals_.growth_bytes()) + growth_of(earlier, kWholeState);
+  const auto pending = static_cast<std::int64_t>(proposals_.growth_bytes());
+  const DiskForecast disk{options_, ports_.checkpoint_store.room_bytes()};
   const auto attempt = [&](const NetEffect* net) -> Result<void> {
     if (Result<void> fits = disk_.admit(command, net); !fits) return fits;
-    if (const auto fits = memory_.admit(command, net, pending, false); !fits) return fail(fits.error());
+    if (net == nullptr || !net->mostly_deletes()) {
+      if (Result<void> fits = disk.admit_after(earlier); !fits) return fits;
+    }
+    if (const auto fits = memory_.admit(command, net, pending, false, &earlier); !fits)
+      return fail(fits.error());
     if (const auto fits = scope_quotas_.admit(command, net, &earlier); !fits) return fail(fits.error());
     return {};
   };
@@ -93,6 +122,14 @@ Result<DryRun> Node::Impl::dry_run(state::Command command, const Growth& earlier
     return fail(fits.error());
   for (const auto& [quota, bytes] : expected_growth(command, machine_->tables()))
     verdict.growth[quota] += bytes;
+  if (disk.is_tight_after(earlier))
+    verdict.warnings.push_back("disk space on " + options_.name +
+                               " may run low before the change is complete");
+  if (memory_.would_compact_after(verdict.growth)) {
+    verdict.warnings.emplace_back(
+        "this change leaves too little memory for the key history, so the cluster will compact the history "
+        "early, and a rollback of the change may be impossible; keep an export, or raise --max-memory");
+  }
   return verdict;
 }
 

@@ -520,7 +520,7 @@ bool Node::Impl::may_do_duties() const {
 }
 
 void Node::Impl::check_memory() {
-  memory_.review();
+  memory_.review(options_.history);
   const bool has_too_much_history = memory_.has_too_much_history();
   PastIndex& index = past_reads_.index();
   if (has_too_much_history || memory_.is_low()) index.trim_now();

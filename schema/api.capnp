@@ -344,6 +344,7 @@ interface Config {
 
     violations @0 :List(Violation); # The steps that a rule forbids. If there are any, the quotas were not checked.
     growth @1 :List(Growth);        # The effect of the steps of `then`, added to `earlier`.
+    warnings @2 :List(Text);        # Side effects and risks of the change so far, such as an early compaction.
   }
 
   struct Violation {
@@ -354,7 +355,7 @@ interface Config {
   }
 
   struct Growth {
-    # The estimated effect of writes on one quota.
+    # The estimated effect of writes on one quota. Names that start with a tab are the leader's own totals.
 
     quota @0 :Text;                 # The name of the quota. Empty for the cluster's memory quota.
     addedBytes @1 :UInt64;          # The net increase of the use, or 0.

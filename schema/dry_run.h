@@ -39,6 +39,7 @@ DryRun read_dry_run(schema::Config::Verdict::Reader in) {
   DryRun verdict{{}, read_growth(in.getGrowth())};
   for (const auto violation : in.getViolations())
     verdict.violations.push_back({violation.getStep(), string_of(violation.getMessage())});
+  for (const auto warning : in.getWarnings()) verdict.warnings.push_back(string_of(warning));
   return verdict;
 }
 

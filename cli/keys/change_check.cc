@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 #include "base/limits.h"
+#include "cli/command.h"
 #include "cli/keys/rule_check.h"
 #include "cli/progress.h"
 #include "cli/quoted_text.h"
@@ -74,6 +76,7 @@ class Rehearsal {
       if (step < part.size()) violations_.push_back({part[step].get().key, std::move(message)});
     }
     growth_ = std::move(verdict->growth);
+    warnings_.insert(verdict->warnings.begin(), verdict->warnings.end());
     accepted_ += part.size();
     return {};
   }
@@ -82,6 +85,7 @@ class Rehearsal {
   client::Result<void> check_in_parts(Changes changes) {
     growth_.clear();
     violations_.clear();
+    warnings_.clear();
     accepted_ = 0;
     Progress progress;
     return for_each_part(changes, [&](Changes part) {
@@ -92,6 +96,7 @@ class Rehearsal {
   }
 
   const std::vector<Violation>& violations() const { return violations_; }
+  const std::set<std::string>& warnings() const { return warnings_; }
   /// The number of changes before the part that failed.
   std::size_t accepted() const { return accepted_; }
 
@@ -99,6 +104,7 @@ class Rehearsal {
   client::Client& client_;
   client::DryRunResult::Growth growth_;
   std::vector<Violation> violations_;
+  std::set<std::string> warnings_;
   std::size_t accepted_ = 0;
 };
 
@@ -140,7 +146,10 @@ client::Result<WritePlan> plan_write(client::Client& client, const std::vector<K
     return tl::unexpected(
         client::Error{client::Errc::kInvalidArgument, subject + " a rule; no keys were changed"});
   }
-  if (checked) return plan;
+  if (checked) {
+    for (const std::string& warning : rehearsal.warnings()) complain("warning: " + warning);
+    return plan;
+  }
   return nothing_changed(cause_of_rejection(checked.error().code, plan.order, rehearsal.accepted()),
                          checked.error());
 }

@@ -8,6 +8,7 @@
 #include "auth/auth_memory.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "node/history/history_compaction.h"
 #include "node/memory/memory_demand.h"
 #include "raft/quorum.h"
 
@@ -24,17 +25,23 @@ constexpr std::uint64_t kOvershootPercent = 5;
 constexpr std::uint64_t kMinHistoryPercent = 3;
 constexpr std::uint64_t kLargeDeletePercent = 1;
 constexpr std::uint64_t kNearlyFullPercent = 95;
+// The locks that caused the records stop at the first size, and all locks at the second.
 constexpr std::uint64_t kMaxLockRecordPercent = 50;
+constexpr std::uint64_t kAllRunsStopPercent = 78;
+constexpr std::uint64_t kRunCensusPercent = 40;
+// An error does not recommend deleting a smaller part of the state.
+constexpr std::uint64_t kNotablePartPercent = 3;
 
 struct Threshold {
   std::uint64_t percent;
+  std::uint64_t history_percent;  ///< how much compactable history does not count
   const char* rejected;
 };
 // Indexed by MemoryPriority.
 constexpr std::array<Threshold, 3> kThresholds{{
-    {100, "new keys, larger values and new instances"},
-    {110, "new keys, instances, leases and lock claims"},
-    {120, "all writes that need memory"},
+    {100, 15, "new keys, larger values and new instances"},
+    {110, 10, "new keys, instances, leases and lock claims"},
+    {120, 0, "all writes that need memory"},
 }};
 
 // Up to this size, the limit on the number of past holders bounds their memory well enough.
@@ -72,6 +79,13 @@ std::optional<HeldLeases> held_leases(const state::Command& command, const state
     return HeldLeases{held.long_lived, lease::kLeaseMemoryBytes, "leases with a TTL above 30s", false};
   return HeldLeases{held.short_lived, lease::kLeaseMemoryBytes, "leases with a TTL of up to 30s",
                     grant != nullptr && !grant->id};
+}
+
+state::MemoryUse use_after(state::MemoryUse use, const Growth& growth) {
+  const std::int64_t history = growth_of(growth, kHistoryTotal);
+  use.history = grown_by(use.history, history);
+  use.keys = grown_by(use.keys, growth_of(growth, kWholeState) - history);
+  return use;
 }
 
 }  // namespace
@@ -112,10 +126,12 @@ void MemoryQuota::membership_changed(const raft::Membership& membership) {
 }
 
 Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetEffect* net,
-                                       std::int64_t pending_bytes, bool is_stalled) const {
+                                       std::int64_t pending_bytes, bool is_stalled,
+                                       const Growth* assumed) const {
   if (smallest_.quota_bytes == 0) return 0;
-  const state::MemoryUse use = state::memory_use(machine_.tables());
-  const std::uint64_t used = grown_by(use.total(), pending_bytes);
+  state::MemoryUse use = state::memory_use(machine_.tables());
+  if (assumed != nullptr) use = use_after(use, *assumed);
+  std::uint64_t used = grown_by(use.total(), pending_bytes);
   // The most common write skips the lookup of its key while there is plenty of memory.
   if (const auto* const put = std::get_if<config::Put>(&command.operation); put != nullptr && !is_stalled) {
     const std::size_t bytes =
@@ -128,20 +144,23 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetE
   if (demand.priority == MemoryPriority::kEssential) return demand.bytes;
   const Threshold& threshold = kThresholds.at(static_cast<std::size_t>(demand.priority));
   const std::optional<HeldLeases> held = held_leases(command, machine_.tables());
+  if (demand.priority == MemoryPriority::kData) used = grown_by(used, credits_.owed_bytes(kWholeState));
+  const std::uint64_t counted = used - compactable_bytes(use, threshold.history_percent);
+  const bool is_forecast = assumed != nullptr && !assumed->empty();
   Result<void> allowed;
-  if (held && exceeds_share(held->count * held->bytes_each, used)) {
+  if (held && exceeds_share(held->count * held->bytes_each, used, use)) {
     allowed = fail(Errc::kDiskFull, describe(used) + ", and this client's account already has " +
                                         std::to_string(held->count) + " " + held->kind +
                                         "; reuse or revoke them, or raise --max-memory");
   } else if (held && held->is_guaranteed && held->count < kGuaranteedLeases && !is_stalled) {
     return demand.bytes;
-  } else if (used >= percent(threshold.percent)) {
+  } else if (counted >= percent(threshold.percent)) {
     allowed = fail(Errc::kDiskFull,
-                   describe(used) + "; " + threshold.rejected +
-                       " are rejected, but reads, deletes, renewals and releases still work; " + advice(use));
-  } else if (used + demand.bytes > percent(threshold.percent + kOvershootPercent)) {
-    allowed = fail(Errc::kDiskFull, describe(used) + ", and this write needs " + size_text(demand.bytes) +
-                                        " more; " + advice(use));
+                   describe(used, is_forecast) + "; " + threshold.rejected +
+                       " are rejected, but reads, deletes, renewals and releases still work; " + advice());
+  } else if (counted + demand.bytes > percent(threshold.percent + kOvershootPercent)) {
+    allowed = fail(Errc::kDiskFull, describe(used, is_forecast) + ", and this write needs " +
+                                        size_text(demand.bytes) + " more; " + advice());
   } else if (is_stalled) {
     allowed = fail(Errc::kOverloaded, "recent writes fill the memory of " + name_ +
                                           " until a checkpoint finishes; try again later");
@@ -154,11 +173,21 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetE
   return fail(std::move(allowed).error());
 }
 
+/// A rollback cannot wait for the compaction, because the compaction removes the revision to restore.
+std::uint64_t MemoryQuota::compactable_bytes(const state::MemoryUse& use, std::uint64_t max_percent) const {
+  if (use.history < percent(kMinHistoryPercent) || !may_compact_) return 0;
+  return std::min(use.history, percent(max_percent));
+}
+
 /// An account can take at most half of the memory that the others leave, so the largest account is rejected
 /// first. A small account shares the memory up to the threshold of claims, which other teams' keys cannot
-/// fill.
-bool MemoryQuota::exceeds_share(std::uint64_t held_bytes, std::uint64_t used) const {
-  if (used < percent(kWarningPercent) || held_bytes < percent(kLeaseAllowancePercent)) return false;
+/// fill. If other data is the largest part, only the growth of the leases during the shortage counts.
+bool MemoryQuota::exceeds_share(std::uint64_t held_bytes, std::uint64_t used,
+                                const state::MemoryUse& use) const {
+  if (used < percent(kWarningPercent)) return false;
+  if (const std::uint64_t all = use.leases + use.auth; !largest_part(use).has_accounts)
+    held_bytes = std::min(held_bytes, all - std::min(all, usual_lease_bytes_));
+  if (held_bytes < percent(kLeaseAllowancePercent)) return false;
   const MemoryPriority spared =
       held_bytes >= percent(kLeaseCausePercent) ? MemoryPriority::kData : MemoryPriority::kClaim;
   return used + held_bytes >= percent(kThresholds.at(static_cast<std::size_t>(spared)).percent);
@@ -168,19 +197,31 @@ bool MemoryQuota::exceeds_share(std::uint64_t held_bytes, std::uint64_t used) co
 Result<void> MemoryQuota::check_lock_records(const lock::Acquire& acquire,
                                              const state::MemoryUse& use) const {
   if (use.lock_records < percent(kMaxLockRecordPercent)) return {};
-  const bool adds_run = !acquire.terms.once.empty() && !machine_.locks().runs().has_expired(machine_.time());
-  if (!adds_run && acquire.lock.size() + acquire.owner.size() <= kShortLockNamesBytes) return {};
-  return fail(Errc::kDiskFull,
-              "the records of --once runs and past lock holders use " + size_text(use.lock_records) +
-                  ", at least half of what the memory limit of " + smallest_member_ +
-                  " allows for the state; claims with --once, or with a name and owner longer than " +
-                  std::to_string(kShortLockNamesBytes) +
-                  " bytes, are rejected; find the runs with holdfast usage, and remove them with holdfast "
-                  "runs forget");
+  const lock::Runs& runs = machine_.locks().runs();
+  const bool adds_run = !acquire.terms.once.empty() && !runs.has_expired(machine_.time());
+  const bool stops_run = adds_run && (use.lock_records >= percent(kAllRunsStopPercent) ||
+                                      (2 * runs.memory_bytes() >= percent(kMaxLockRecordPercent) &&
+                                       run_census_.is_in_majority(acquire.lock)));
+  if (!stops_run && acquire.lock.size() + acquire.owner.size() <= kShortLockNamesBytes) return {};
+  return fail(
+      Errc::kDiskFull,
+      "the records of --once runs and past lock holders use " + size_text(use.lock_records) +
+          ", at least half of what the memory limit of " + smallest_member_ +
+          " allows for the state; claims with --once on this lock, or with a name and owner longer than " +
+          std::to_string(kShortLockNamesBytes) +
+          " bytes, are rejected; find the runs with holdfast usage, and remove them with holdfast "
+          "runs forget");
 }
 
-void MemoryQuota::review() {
+void MemoryQuota::review(const HistoryLimits& history) {
+  const HistoryLimits kept = limits_of(history, machine_);
+  may_compact_ = kept.age != milliseconds(0) || kept.bytes != 0U;
   const state::MemoryUse use = state::memory_use(machine_.tables());
+  if (smallest_.quota_bytes != 0 && use.lock_records >= percent(kRunCensusPercent)) {
+    run_census_.advance(machine_.locks().runs().all());
+  } else {
+    run_census_ = {};
+  }
   if (use.history < after_delete_.history / 2) after_delete_ = {};  // it was compacted
   if (use.keys + percent(kLargeDeletePercent) < peak_key_bytes_) {
     if (is_low_ || after_delete_.history > 0) after_delete_ = use;
@@ -191,6 +232,7 @@ void MemoryQuota::review() {
   const std::uint64_t used = use.total();
   const bool is_low =
       smallest_.quota_bytes != 0 && used >= percent(is_low_ ? kRecoveredPercent : kWarningPercent);
+  if (!is_low) usual_lease_bytes_ = use.leases + use.auth;
   if (is_low == std::exchange(is_low_, is_low)) return;
   logging_.write(
       is_low ? LogLevel::kWarn : LogLevel::kInfo, is_low ? "memory_low" : "memory_back",
@@ -198,11 +240,22 @@ void MemoryQuota::review() {
 }
 
 bool MemoryQuota::has_too_much_history() const {
-  const state::MemoryUse use = state::memory_use(machine_.tables());
+  return has_too_much_history(state::memory_use(machine_.tables()), after_delete_);
+}
+
+bool MemoryQuota::would_compact_after(const Growth& growth) const {
+  const state::MemoryUse use = use_after(state::memory_use(machine_.tables()), growth);
+  const bool is_spared =
+      use.keys + percent(kLargeDeletePercent) < peak_key_bytes_ && (is_low_ || after_delete_.history > 0);
+  return may_compact_ && has_too_much_history(use, is_spared ? use : after_delete_);
+}
+
+bool MemoryQuota::has_too_much_history(const state::MemoryUse& use,
+                                       const state::MemoryUse& after_delete) const {
   if (smallest_.quota_bytes == 0 || use.history < percent(kMinHistoryPercent)) return false;
-  if (after_delete_.history == 0) return use.total() + use.history >= smallest_.quota_bytes;
+  if (after_delete.history == 0) return use.total() + use.history >= smallest_.quota_bytes;
   // The rows of deleted keys are freed only by discarding all history up to the delete.
-  return use.total() >= std::clamp<std::uint64_t>(after_delete_.total() + percent(kLargeDeletePercent),
+  return use.total() >= std::clamp<std::uint64_t>(after_delete.total() + percent(kLargeDeletePercent),
                                                   percent(kNearlyFullPercent), percent(100));
 }
 
@@ -215,23 +268,26 @@ MemoryStatus MemoryQuota::status() const {
   status.limits_history =
       status.use.history >= percent(kMinHistoryPercent) && used + 4 * status.use.history >= percent(100);
   if (used < percent(kWarningPercent)) return status;
-  const char* const effect = used >= percent(100) ? ", so new data is rejected; " : "; ";
-  status.warning = Condition{"low_memory", describe(used) + effect + advice(status.use)};
+  const std::uint64_t counted = used - compactable_bytes(status.use, kThresholds.front().history_percent);
+  const char* const effect = counted >= percent(100) ? ", so new data is rejected; " : "; ";
+  status.warning = Condition{"low_memory", describe(used) + effect + advice()};
   return status;
 }
 
-std::string MemoryQuota::describe(std::uint64_t used_bytes) const {
-  return "the state uses " + size_text(used_bytes) + " of the " + size_text(smallest_.quota_bytes) +
-         " that the memory limit of " + smallest_member_ + " (" + size_text(smallest_.process_bytes) +
-         ") allows";
+std::string MemoryQuota::describe(std::uint64_t used_bytes, bool is_forecast) const {
+  return (is_forecast ? "the state would use " : "the state uses ") + size_text(used_bytes) + " of the " +
+         size_text(smallest_.quota_bytes) + " that the memory limit of " + smallest_member_ + " (" +
+         size_text(smallest_.process_bytes) + ") allows";
 }
 
-std::string MemoryQuota::advice(const state::MemoryUse& use) const {
+std::string MemoryQuota::advice() const {
+  const state::MemoryUse use = state::memory_use(machine_.tables());
+  const MemoryPart largest = largest_part(use);
+  if (largest.bytes < percent(kNotablePartPercent)) return "write less data, or raise --max-memory";
   const std::string compact = use.history >= percent(kMinHistoryPercent)
                                   ? "run holdfast compact to free " + size_text(use.history) +
                                         " of key history if you need no rollback, "
                                   : "";
-  const MemoryPart largest = largest_part(use);
   return std::string("the largest part is ") + largest.name + ", with " + size_text(largest.bytes) + "; " +
          compact +
          (largest.has_accounts ? "find their account with holdfast top"

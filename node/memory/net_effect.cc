@@ -14,6 +14,11 @@ namespace {
 // Bounds the work for ranges. Further deleted keys earn no credit, and a key counts once more for each KiB.
 constexpr std::size_t kMaxVisitedKeys = 2 * limits::kMostTransactionOperations;
 
+void add_worse_branch(Growth then, const Growth& otherwise, Growth& sum) {
+  for (const auto& [quota, bytes] : otherwise) then.try_emplace(quota, 0);
+  for (const auto& [quota, bytes] : then) sum[quota] += std::max(bytes, growth_of(otherwise, quota));
+}
+
 /// Adds up the size of every put, and subtracts each stored key that is deleted or replaced once.
 class EffectCounter {
  public:
@@ -43,9 +48,8 @@ class EffectCounter {
       if (credited_.insert(key).second) sum.credited_keys.push_back(key);
     }
 
-    for (const auto& [quota, bytes] : otherwise.growth) then.growth.try_emplace(quota, 0);
-    for (const auto& [quota, bytes] : then.growth)
-      sum.growth[quota] += std::max(bytes, growth_of(otherwise.growth, quota));
+    add_worse_branch(std::move(then.growth), otherwise.growth, sum.growth);
+    add_worse_branch(std::move(then.puts), otherwise.puts, sum.puts);
     sum.key_bytes += std::max(then.key_bytes, otherwise.key_bytes);
     sum.disk_score += std::max(then.disk_score, otherwise.disk_score);
     sum.is_claim = sum.is_claim && then.is_claim && otherwise.is_claim;
@@ -76,6 +80,7 @@ class EffectCounter {
   }
 
   void add_put(const std::string& key, std::size_t value_bytes, bool has_lease, NetEffect& sum) {
+    if (purpose_ == Purpose::kForecast) sum.growth[kWrittenTotal] += signed_bytes(key.size() + value_bytes);
     charge(key, signed_bytes(new_key_bytes(key.size(), value_bytes, has_lease, tables_, user_bytes_)), sum);
     tables_.config.visit_rows(config::KeyRange::one(key), 1,
                               [this, &sum](const config::Row& row) { credit(row, sum); });
@@ -114,9 +119,12 @@ class EffectCounter {
   void charge(std::string_view key, std::int64_t bytes, NetEffect& sum) const {
     sum.key_bytes += bytes;
     sum.disk_score += bytes > 0 ? 2 * bytes : bytes;
-    sum.growth[kWholeState] += bytes;
-    if (const std::string* const quota = state::find_quota(tables_, Right::Kind::kKeys, key))
+    for (const std::string* const quota :
+         {&kWholeState, state::find_quota(tables_, Right::Kind::kKeys, key)}) {
+      if (quota == nullptr) continue;
       sum.growth[*quota] += bytes;
+      if (bytes > 0) sum.puts[*quota] += bytes;
+    }
   }
 
   static std::int64_t signed_bytes(std::size_t bytes) { return static_cast<std::int64_t>(bytes); }
@@ -134,7 +142,17 @@ class EffectCounter {
 std::shared_ptr<void> Credits::reserve(const NetEffect& effect, const state::Stamp& stamp) {
   keys_.insert(effect.credited_keys.begin(), effect.credited_keys.end());
   const auto place = writes_.emplace(stamp.session, stamp.sequence);
-  return {this, [this, keys = effect.credited_keys, place](void*) {
+  Growth owed;
+  for (const auto& [quota, bytes] : effect.puts) {
+    const std::int64_t unreserved = bytes - std::max<std::int64_t>(growth_of(effect.growth, quota), 0);
+    if (unreserved <= 0) continue;
+    owed[quota] = unreserved;
+    owed_[quota] += unreserved;
+  }
+  return {this, [this, keys = effect.credited_keys, owed = std::move(owed), place](void*) {
+            for (const auto& [quota, bytes] : owed) {
+              if ((owed_.at(quota) -= bytes) == 0) owed_.erase(quota);
+            }
             writes_.erase(place);
             for (const std::size_t key : keys) keys_.erase(key);
           }};
@@ -157,7 +175,9 @@ std::optional<NetEffect> net_effect(const state::Command& command, const state::
 Growth expected_growth(const state::Command& command, const state::Tables& tables) {
   const Credits none;
   EffectCounter counter(command, tables, none, EffectCounter::Purpose::kForecast);
-  return counter.effect_of(std::get<state::Transaction>(command.operation).then).growth;
+  NetEffect effect = counter.effect_of(std::get<state::Transaction>(command.operation).then);
+  effect.growth[kHistoryTotal] = growth_of(effect.growth, kWholeState) - effect.key_bytes;
+  return std::move(effect.growth);
 }
 
 }  // namespace holdfast::node

@@ -21,6 +21,7 @@ namespace holdfast::node {
 /// Each number is that of the branch in which the number is greatest.
 struct NetEffect {
   Growth growth;                           ///< kWholeState includes the rows that deleted keys leave behind
+  Growth puts;                             ///< the growth without any credit
   std::int64_t key_bytes = 0;              ///< the growth of the live keys
   std::int64_t disk_score = 0;             ///< twice the written bytes, less the deleted and replaced bytes
   bool is_claim = true;                    ///< see NamedDemand; true if that holds for every put
@@ -41,10 +42,14 @@ class Credits {
   bool is_retry(const state::Stamp& stamp) const {
     return stamp.session && writes_.contains({stamp.session, stamp.sequence});
   }
+  /// How much more than their net effect the commands can add. Another delete or an expiry may remove the
+  /// credited keys first, and new data must not take the memory that seems free in the meantime.
+  std::int64_t owed_bytes(const std::string& quota) const { return growth_of(owed_, quota); }
   static std::size_t hash(std::string_view key) { return std::hash<std::string_view>()(key); }
 
  private:
   std::unordered_set<std::size_t> keys_;
+  Growth owed_;
   std::multiset<std::pair<LeaseId, std::uint64_t>> writes_;
 };
 
@@ -52,7 +57,7 @@ class Credits {
 std::optional<NetEffect> net_effect(const state::Command& command, const state::Tables& tables,
                                     const Credits& credits);
 
-/// The growth if the comparisons hold. Requires: the operation is a state::Transaction.
+/// The growth and the totals if the comparisons hold. Requires: the operation is a state::Transaction.
 Growth expected_growth(const state::Command& command, const state::Tables& tables);
 
 }  // namespace holdfast::node

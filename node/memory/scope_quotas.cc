@@ -15,10 +15,13 @@ namespace {
 constexpr std::uint64_t kMinClaimAllowanceBytes = 256 * limits::kKiB;
 
 tl::unexpected<Error> quota_exceeded(const std::string& name, const state::Quota& quota, std::uint64_t used,
-                                     std::uint64_t needed) {
+                                     std::int64_t earlier, std::int64_t needed) {
+  const std::string forecast =
+      earlier != 0 ? ", would use " + size_text(grown_by(used, earlier)) + " after the earlier writes" : "";
   return fail(Error{Errc::kDiskFull,
                     "quota \"" + name + "\" is exceeded: its scopes use " + size_text(used) + " of " +
-                        size_text(quota.bytes) + ", and this write needs " + size_text(needed) +
+                        size_text(quota.bytes) + forecast + ", and this write needs " +
+                        size_text(static_cast<std::uint64_t>(needed)) +
                         " more; remove keys, instances or runs, or have an administrator raise the quota",
                     {},
                     Reason::kQuotaExceeded});
@@ -63,17 +66,18 @@ Result<ScopeQuotas::Reservation> ScopeQuotas::admit(const state::Command& comman
     const std::string& name = demand.quota;
     const state::Quota* const quota = tables.quotas.find(name);
     if (quota == nullptr || quota->warns_only) continue;
-    const std::int64_t pending =
-        growth_of(reserved_, name) + (assumed != nullptr ? growth_of(*assumed, name) : 0);
-    const std::uint64_t used = grown_by(state::used_bytes(tables, *quota), pending);
-    const std::uint64_t needed = grown_by(used, growth[name] += demand.bytes);
+    const std::int64_t pending = growth_of(reserved_, name) +
+                                 (demand.is_claim ? 0 : credits_.owed_bytes(name)) +
+                                 (assumed != nullptr ? growth_of(*assumed, name) : 0);
+    const std::uint64_t used = state::used_bytes(tables, *quota);
+    const std::uint64_t needed = grown_by(grown_by(used, pending), growth[name] += demand.bytes);
     const std::uint64_t allowance =
         demand.is_claim ? std::max(quota->bytes / 10, kMinClaimAllowanceBytes) : 0;
     if (needed - std::min(needed, allowance) <= quota->bytes) continue;
     // A rejection would tell the client that its first attempt had no effect.
     const bool was_applied = machine_.remembers(command.stamp) && !HOLDFAST_SEEDED_BUG(quota_rejects_a_retry);
     if (was_applied || (write.first && writes_.contains(write))) return Reservation();
-    return quota_exceeded(name, *quota, used, needed - used);
+    return quota_exceeded(name, *quota, used, pending, growth[name]);
   }
   return growth.empty() ? Reservation() : reserve(std::move(growth), write);
 }

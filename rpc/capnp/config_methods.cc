@@ -87,8 +87,8 @@ struct TransactMethod : Translation<&Config::Client::transactRequest, Transact> 
 struct DryRunMethod : Translation<&Config::Client::dryRunRequest, DryRunTransaction> {
   static Result<DryRunTransaction> read(Params::Reader params) {
     const auto earlier = params.getEarlier();
-    if (auto few = state::check_count("the earlier growth", earlier.size(), "entries", state::kMaxQuotas + 1);
-        !few)
+    constexpr std::size_t kMaxEntries = state::kMaxQuotas + 3;  // with the totals of node/dry_run.h
+    if (auto few = state::check_count("the earlier growth", earlier.size(), "entries", kMaxEntries); !few)
       return fail(std::move(few.error()));
     auto transact = read_transact(params.getTransaction());
     if (!transact) return fail(std::move(transact.error()));
@@ -105,6 +105,8 @@ struct DryRunMethod : Translation<&Config::Client::dryRunRequest, DryRunTransact
       violations[i].setMessage(as_text(verdict.violations[i].message));
     }
     write_growth(verdict.growth, ok.initGrowth(static_cast<unsigned>(verdict.growth.size())));
+    auto warnings = ok.initWarnings(static_cast<unsigned>(verdict.warnings.size()));
+    for (unsigned i = 0; i < warnings.size(); ++i) warnings.set(i, as_text(verdict.warnings[i]));
   }
   static node::DryRun parse(Config::Verdict::Reader ok) { return read_dry_run<node::DryRun>(ok); }
 };

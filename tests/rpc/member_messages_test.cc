@@ -147,7 +147,7 @@ std::vector<Answer> answers() {
       RunList{{{"l", "monday", "me", milliseconds(1), milliseconds(2)}}, "next"},
       QuotaList{{{"shop", {{Right::Kind::kLocks, Right::kWrite, "a", "b"}}, 4096, true, 100}}, "next"},
       RuleList{{{{"a", "b"}, {config::Rule::Type::kInt, "1", "64", {"x"}, true}}}, "next"},
-      node::DryRun{{{3, "why"}}, {{"", 5}, {"shop", -6}}},
+      node::DryRun{{{3, "why"}}, {{"", 5}, {"shop", -6}}, {"risk"}},
       HistoryComparison{true, true},
       client_report()};
 }

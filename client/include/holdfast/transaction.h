@@ -114,6 +114,7 @@ struct TransactionResult {
 /// The cluster would accept the transaction only if there are no violations.
 struct DryRunResult {
   /// The estimated change of each quota's use, in bytes. The empty name stands for the memory quota.
+  /// Names that start with a tab are the leader's own totals.
   using Growth = std::map<std::string, std::int64_t>;
   struct Violation {
     std::uint32_t step = 0;  ///< an index into Transaction::then
@@ -122,6 +123,7 @@ struct DryRunResult {
 
   std::vector<Violation> violations = {};  ///< the steps that a rule forbids
   Growth growth = {};                      ///< includes the earlier transactions
+  std::vector<std::string> warnings = {};  ///< side effects and risks of all these transactions
 };
 
 }  // namespace holdfast::client
