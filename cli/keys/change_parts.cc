@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstddef>
+#include <numeric>
 #include <utility>
 
 namespace holdfast::cli {
@@ -12,21 +13,33 @@ namespace {
 /// The size of the parts of a split change. Every released version accepts it by default.
 constexpr std::size_t kUsualSteps = 128;
 
-bool frees_memory(const KeyChange& change) {
-  return !change.after || (change.before && change.after->value.size() < change.before->value.size());
+/// A rough estimate, which only decides the order. It ignores the key's length, so that both changes of a
+/// rename weigh the same.
+double rough_growth(const KeyChange& change) {
+  constexpr double kBytesPerKey = 500;
+  const auto bytes = [](const auto& side) {
+    return side ? kBytesPerKey + static_cast<double>(side->value.size()) : 0;
+  };
+  return bytes(change.after) - bytes(change.before);
 }
 
-bool needs_memory(const KeyChange& change) {
-  return change.after && (!change.before || change.after->value.size() > change.before->value.size());
-}
+bool frees_memory(const KeyChange& change) { return rough_growth(change) < 0; }
+bool needs_memory(const KeyChange& change) { return rough_growth(change) > 0; }
 
-/// Merges the lists so that every section of the result contains them in the same proportion.
+/// Merges the lists so that every section of the result frees and needs memory in the same proportion.
 ChangeOrder interleaved(Changes first, Changes second) {
-  ChangeOrder merged;
-  for (std::size_t i = 0, j = 0; i < first.size() || j < second.size();) {
-    const bool takes_first = i < first.size() && (2 * i + 1) * second.size() <= (2 * j + 1) * first.size();
-    merged.push_back(takes_first ? first[i++] : second[j++]);
+  std::vector<std::pair<double, ChangeOrder::value_type>> placed;
+  for (const Changes list : {first, second}) {
+    const double total = std::transform_reduce(list.begin(), list.end(), 0.0, std::plus(), rough_growth);
+    double before = 0;
+    for (const KeyChange& change : list) {
+      placed.emplace_back((before + rough_growth(change) / 2) / total, change);
+      before += rough_growth(change);
+    }
   }
+  std::ranges::stable_sort(placed, {}, [](const auto& each) { return each.first; });
+  ChangeOrder merged;
+  for (const auto& [position, change] : placed) merged.push_back(change);
   return merged;
 }
 

@@ -181,3 +181,24 @@ test("a member with a lower limit needs a split rollback, which reports how far 
   assert.deepEqual(await countWrites(limited, "large/"), { keys: 200, revisions: 2 });
   await assertStored(limited, keys.at(-1), "old");
 });
+
+test("a split rollback of a rename passes far above a quota", async (t) => {
+  const limited = await startCluster({ options: ["--max-txn-ops", "20"] });
+  const numbers = Array.from({ length: 15 }, (_, i) => 100 + i);
+  const write = (name) => {
+    const then = numbers.map((number) => ({ put: { key: `moved/${name}${number}`, value: "v" } }));
+    return limited.call("config/transact", { transaction: { then } });
+  };
+  const { revision } = await write("a");
+  await limited.call("config/delete", { delete: { range: { prefix: "moved/" } } });
+  await write("b");
+  await limited.cli("quota", "set", "team", "keys:moved/", "--memory", "100");
+  const page = await openPage(t, limited, "#/keys/moved/");
+  expectFailedRequests(page, /config\/(transact|dryRun)/);
+  const dialog = await preview(page, revision);
+  await button(dialog, "Roll back 30 keys").click();
+  await allowSplit(dialog);
+  await button(dialog, "Roll back 30 keys").click();
+  await dialog.waitFor({ state: "detached" });
+  await assertStored(limited, "moved/a114", "v");
+});

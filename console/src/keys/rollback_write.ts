@@ -12,6 +12,7 @@ import {
 } from "../api";
 import { formatCount, plural } from "../ui";
 import { fromKey } from "./key";
+import { otherOrders } from "./rollback_order";
 import type { Difference } from "./rollback_plan";
 
 /** The default and the highest value of `--max-txn-ops`. */
@@ -30,10 +31,13 @@ function sizeOf({ key, target }: Difference): number {
 /** Returns the first changes that fit in one transaction, and at least one change. */
 function firstPart(changes: Difference[], maxSteps: number): Difference[] {
   let bytes = 0;
-  return changes.slice(0, maxSteps).filter((change, index) => {
+  const part = changes.slice(0, maxSteps).filter((change, index) => {
     bytes += sizeOf(change);
     return index === 0 || bytes <= MAX_BYTES;
   });
+  // An even size keeps the two changes of a rename together.
+  if (part.length > 1 && part.length < changes.length && part.length % 2 === 1) part.pop();
+  return part;
 }
 
 function stepOf({ key, current, target }: Difference): Schemas["Config.Step"] {
@@ -109,8 +113,9 @@ async function findRejection(changes: Difference[]): Promise<ApiError | undefine
 export async function writeInParts(changes: Difference[]): Promise<Outcome<Int64>> {
   let order = changes;
   let error = await findRejection(order);
-  if (error?.code === "disk_full") {
-    order = [...changes.filter(({ target }) => !target), ...changes.filter(({ target }) => target)];
+  for (const other of otherOrders(changes)) {
+    if (error?.code !== "disk_full") break;
+    order = other;
     error = await findRejection(order);
   }
   if (error) return { status: "failed", error };
