@@ -7,6 +7,7 @@
 #include "cli/arguments.h"
 #include "cli/command.h"
 #include "cli/moment.h"
+#include "cli/quoted_text.h"
 #include "cli/table.h"
 
 namespace holdfast::cli {
@@ -103,9 +104,27 @@ std::string token_warnings(const std::vector<client::TokenUse>& tokens) {
   return text;
 }
 
+/// Adds the longest prefix with more than half of the data to the row of stored data: "(keys, mostly
+/// shop/*)". Leaves the row as it is if the caller may not see the usage.
+void name_largest_prefix(client::Client& client, std::vector<client::ClientUse>& accounts) {
+  const auto row = std::ranges::find(accounts, "memory", &client::ClientUse::resource);
+  if (row == accounts.end() || !row->address.ends_with(')')) return;
+  const auto usage = client.usage({});
+  if (!usage) return;
+  const client::UsageList& locks = usage->runs.bytes > usage->locks.bytes ? usage->runs : usage->locks;
+  const client::UsageList& list = row->address == "(services)" ? usage->services
+                                  : row->address == "(locks)"  ? locks
+                                                               : usage->keys;
+  const auto group = std::find_if(list.largest.rbegin(), list.largest.rend(),
+                                  [&list](const auto& each) { return each.bytes > list.bytes / 2; });
+  if (group == list.largest.rend()) return;
+  row->address.insert(row->address.size() - 1,
+                      ", mostly " + printable_excerpt(group->name) + (group->is_prefix ? "*" : ""));
+}
+
 std::string memory_hint(const std::vector<client::ClientUse>& accounts) {
   if (std::ranges::find(accounts, "memory", &client::ClientUse::resource) == accounts.end()) return "";
-  return "Memory is low because of stored data, which has no account. Find its prefix with holdfast usage.\n";
+  return "Memory is low because of stored data, which has no account. For details, run holdfast usage.\n";
 }
 
 std::string top_text(const client::ClientReport& report, bool with_addresses) {
@@ -156,9 +175,10 @@ int show_top(Context& context, const TopArguments& arguments) {
   constexpr std::uint64_t kMaxRows = client::ClientsOptions::kMaxLimit;
   if (arguments.limit == 0 || arguments.limit > kMaxRows)
     return wrong_usage("--limit must be between 1 and " + std::to_string(kMaxRows));
-  const auto report =
-      context.connect().clients({arguments.user, static_cast<std::uint32_t>(arguments.limit)});
+  client::Client client = context.connect();
+  auto report = client.clients({arguments.user, static_cast<std::uint32_t>(arguments.limit)});
   if (!report) return fail(report.error());
+  name_largest_prefix(client, report->accounts);
   context.output.show([&] { return top_text(*report, arguments.addresses); },
                       [&] {
                         return Json{{"accounts", list_json(report->accounts, client_use_json)},
