@@ -29,6 +29,8 @@ constexpr std::uint64_t kNearlyFullPercent = 95;
 constexpr std::uint64_t kMaxLockRecordPercent = 50;
 constexpr std::uint64_t kAllRunsStopPercent = 78;
 constexpr std::uint64_t kRunCensusPercent = 40;
+// With fewer runs than this, the past holders are the cause.
+constexpr std::uint64_t kRunsCausePercent = 10;
 // An error does not recommend deleting a smaller part of the state.
 constexpr std::uint64_t kNotablePartPercent = 3;
 
@@ -199,9 +201,10 @@ Result<void> MemoryQuota::check_lock_records(const lock::Acquire& acquire,
   if (use.lock_records < percent(kMaxLockRecordPercent)) return {};
   const lock::Runs& runs = machine_.locks().runs();
   const bool adds_run = !acquire.terms.once.empty() && !runs.has_expired(machine_.time());
-  const bool stops_run = adds_run && (use.lock_records >= percent(kAllRunsStopPercent) ||
-                                      (2 * runs.memory_bytes() >= percent(kMaxLockRecordPercent) &&
-                                       run_census_.is_in_majority(acquire.lock)));
+  const bool stops_run =
+      adds_run &&
+      (use.lock_records >= percent(kAllRunsStopPercent) ||
+       (runs.memory_bytes() >= percent(kRunsCausePercent) && run_census_.is_in_majority(acquire.lock)));
   if (!stops_run && acquire.lock.size() + acquire.owner.size() <= kShortLockNamesBytes) return {};
   return fail(
       Errc::kDiskFull,

@@ -98,7 +98,7 @@ class SmallTransactions(Changes):
         for options in (("--dry-run",), ()):
             done = self.run_cli(*self.command(numbered(300), *options))
             self.assertNotEqual(done.status, 0, done)
-            self.assertRegex(done.err.decode(), "after 128 of 300 keys, so no keys were changed.*quota")
+            self.assertRegex(done.err.decode(), "after 128 of 300 keys, so no keys were changed.*quota.*use 0 B of 100 KiB, would use")
         self.assertEqual(self.revisions(), [])
 
     def test_renames_and_rollbacks_pass_above_a_quota(self) -> None:
@@ -108,6 +108,12 @@ class SmallTransactions(Changes):
         self.ok(*self.command({f"new/{key}": "x" for key in numbered(300)} | {"a": "bad"}, "--delete"))
         self.ok("rollback", self.prefix, "--prefix", "--to", first)
         self.assertEqual(len(self.revisions()), 1)
+
+    def test_a_shrinking_change_passes_above_a_quota_whatever_the_sizes_of_its_keys(self) -> None:
+        self.ok(*self.command({f"{name}{key}": "x" * size for name, size in (("a", 700), ("y", 10)) for key in numbered(300)}))
+        self.set_quota("100")
+        self.ok(*self.command(numbered(300, "x" * 700), "--delete"))
+        self.assertEqual(len(self.revisions()), 300)
 
     def test_deletions_come_first_if_nothing_else_fits(self) -> None:
         self.ok(*self.command({f"z{key}": "x" for key in numbered(200)} | {"zz": "x" * 300_000}))
@@ -136,7 +142,9 @@ class LittleMemory(Changes):
         self.assertIn(b"no keys were changed", self.run_cli(*self.command(numbered(2 * fitting, "x" * 400))).err)
         self.assertEqual(self.revisions(), [])
         self.ok(*self.command(numbered(fitting, "x" * 400)))
-        self.assertRegex(self.run_cli("top", text=True).out.decode(), r"(?s)\n\(keys\) +\d+% +memory.*holdfast usage")
+        self.assertRegex(self.run_cli("top", text=True).out.decode(), rf"(?s)\n\(keys, mostly {self.prefix}\*\) +\d+% +memory.*usage")
+        renamed = {f"n{key}": "x" * 399 for key in numbered(fitting // 2)} | numbered(fitting // 2, "x" * 400)
+        self.assert_refused(self.run_cli(*self.command(renamed, "--delete", "--dry-run")), 0, "warning", "compact the history")
 
 
 if __name__ == "__main__":

@@ -113,5 +113,54 @@ TEST_CASE_METHOD(Leader, "with little disk space, a transaction passes only if i
   CHECK(propose(renaming("a", "b1")));
 }
 
+TEST_CASE_METHOD(LeaderWithQuota, "a delete ahead of a pending rename frees no memory for new keys") {
+  REQUIRE(propose(put_of("fill/a", kTeamBytes)));
+  std::optional<state::Reply> renamed;
+  std::optional<state::Reply> added;
+  std::optional<state::Reply> locked;
+  node.propose(delete_prefix("fill/a"), {}, seconds(10), [&](const state::Reply&) {
+    CHECK(used() == 0);
+    begin(put_of("fill/c", kTeamBytes), added);
+    begin(acquire("fill/lock"), locked);
+  });
+  begin(doing({delete_step("fill/a"), put_step("fill/b", kTeamBytes)}), renamed);
+  settle();
+  CHECK((renamed.value() && locked.value()));
+  CHECK_FALSE(added.value());
+  REQUIRE(propose(delete_prefix("fill/b")));
+  CHECK(propose(put_of("fill/c", kTeamBytes)));
+}
+
+TEST_CASE_METHOD(Leader, "the history of a large delete rejects neither its rollback nor a lock") {
+  std::vector<Transaction> parts;
+  while (percent_used() < 95) {
+    parts.push_back(doing({put_step(std::to_string(++names), 0)}));
+    REQUIRE(propose(parts.back()));
+  }
+  wait(seconds(1));
+  CHECK(node.dry_run(doing({delete_step("")}), {}, {}).value().warnings.empty());
+  REQUIRE(propose(delete_prefix("")));
+  wait(seconds(1));
+  DryRun verdict;
+  for (const Transaction& part : parts) verdict = node.dry_run(part, {}, verdict.growth).value();
+  CHECK_THAT(verdict.warnings.at(0), Catch::Contains("compact the history"));
+  for (const Transaction& part : parts) REQUIRE(propose(part));
+  CHECK(percent_used() > 110);
+  CHECK(propose(acquire("deploy")));
+  fill_with_keys(0);
+  CHECK(percent_used() == 115);
+}
+
+TEST_CASE_METHOD(Leader, "dry runs warn of a tight disk, and reject puts after the disk would be low") {
+  checkpoints.room = 100'000;
+  const Transaction part = doing({put_step("key", 30'000)});
+  const DryRun first = node.dry_run(part, {}, {}).value();
+  CHECK(first.warnings.empty());
+  const DryRun second = node.dry_run(part, {}, first.growth).value();
+  CHECK_THAT(second.warnings.at(0), Catch::Contains("may run low"));
+  CHECK_THAT(node.dry_run(part, {}, second.growth).error().message, Catch::Contains("would be low"));
+  CHECK(node.dry_run(doing({delete_step("other")}), {}, second.growth));
+}
+
 }  // namespace
 }  // namespace holdfast::node::memory_test
