@@ -83,6 +83,9 @@ class Values(unittest.TestCase):
         version = subprocess.run([BIN / "holdfast", "version"], capture_output=True, text=True, check=True).stdout.split()[1]
         self.assertEqual((chart["version"], Rendered().server["image"]), (version, f"holdfast:{version}"))
 
+    def test_members_with_full_disks_stay_in_the_service(self) -> None:
+        self.assertEqual(Rendered().server["readinessProbe"]["httpGet"]["path"], "/readyz?exclude=short_of_space")
+
     def test_every_value_has_a_comment(self):
         text = (CHART / "values.yaml").read_text()
 

@@ -136,8 +136,9 @@ spec:
       startupProbe: {httpGet: {path: /livez, port: metrics}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 300}
       {{- /* A member that waited for its peers has passed the startup probe, and may still have to load a large state. */}}
       livenessProbe: {httpGet: {path: /livez, port: metrics}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 30}
-      {{- /* The linearizable read of /readyz times out after 3 s. */}}
-      readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 5, timeoutSeconds: 4, failureThreshold: 2}
+      {{- /* The linearizable read of /readyz times out after 3 s. Renewals and deletes must reach members with full disks. */}}
+      readinessProbe:
+        {httpGet: {path: "/readyz?exclude=short_of_space", port: metrics}, periodSeconds: 5, timeoutSeconds: 4, failureThreshold: 2}
       resources: {{ toJson .Values.resources }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/holdfast}
