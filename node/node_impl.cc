@@ -46,13 +46,6 @@ bool is_log_full(const Driver& driver, const Bounds& bounds) {
          driver.disk_space() == raft::DiskSpace::kEnough;
 }
 
-/// Whether a follower is low on disk space only because a checkpoint does not fit. It must keep accepting
-/// entries, because one of them may be the compaction that shrinks this checkpoint.
-bool awaits_compaction(const Driver& driver, const CheckpointStore& store, const Bounds& bounds) {
-  return driver.own_disk_space() == raft::DiskSpace::kLow && store.is_stalled() && store.room_bytes() > 0 &&
-         driver.log_bytes() <= bounds.checkpoint_backlog_bytes;
-}
-
 }  // namespace
 
 Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
@@ -190,7 +183,7 @@ void Node::Impl::receive(raft::Message message) {
     if (const auto* handover = std::get_if<raft::TimeoutNow>(&message.body))
       observer_.handover_received(message.term, handover->why);
     if (auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
-      if (awaits_compaction(driver_, ports_.checkpoint_store, options_.bounds)) append->spares_space = true;
+      if (disk_.follows_while_short(ports_.checkpoint_store)) append->spares_space = true;
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
       const bool awaits_checkpoint =
           repair_.is_running() || options_.raft.lacks_state || is_saving(checkpointer_, machine_->applied());
@@ -331,9 +324,9 @@ void Node::Impl::transfer_leadership(MemberId to, Duration timeout, MembershipCa
   settle();
 }
 
-void Node::Impl::write_checkpoint(Callback<void()> durable) {
+void Node::Impl::write_checkpoint(Callback<void(Result<void>)> done) {
   if (shutdown_.has_begun()) return;
-  checkpointer_.write(std::move(durable));
+  checkpointer_.write(std::move(done));
   settle();
 }
 
