@@ -10,7 +10,10 @@ import (
 // shares a few streams.
 const batchDelay = 25 * time.Millisecond
 
-const maxPinnedStreams = 32
+const (
+	maxPinnedStreams     = 32
+	lastingPinnedStreams = 3 // may outlast a shortage, in addition to one per maxStreamWatches
+)
 
 var errWatchStopped = fail(temporary, "the watch was stopped")
 
@@ -282,10 +285,17 @@ func (m *multiplexer) consolidate() bool {
 
 // rebalance tries a random member, because a failover concentrates the clients on the surviving members.
 func (m *multiplexer) rebalance() bool {
+	pinned := 0
 	for i, s := range m.streams {
-		if m.isPinned(i) || !m.canReopen(s) {
-			return m.isPinned(i)
+		if !m.canReopen(s) {
+			return false
 		}
+		if m.isPinned(i) {
+			pinned++
+		}
+	}
+	if pinned > 0 && pinned <= lastingPinnedStreams+m.count/maxStreamWatches {
+		return true
 	}
 	m.detour = 0
 	return m.reopen(append([]*sharedStream(nil), m.streams...), m.client.members.randomDetour(), 0)
@@ -309,8 +319,8 @@ func (m *multiplexer) canReopen(s *sharedStream) bool {
 	return len(s.incomplete) == 0 && !s.lostLeader && !m.client.outages.isFailing()
 }
 
-// isPinned reports whether a stream was open during a shortage. Such a stream is neither merged nor moved,
-// because its watches could be rejected.
+// isPinned reports whether a stream was open during a shortage. Such a stream is not merged, because its
+// watches could be rejected.
 func (m *multiplexer) isPinned(index int) bool {
 	return m.streams[index].detour != m.detour && index < maxPinnedStreams
 }
@@ -320,7 +330,13 @@ func (m *multiplexer) advanceDetour(s *sharedStream, f *failure) {
 	isFull := f.Code == "overloaded" && f.status == 0
 	if s.detour == m.detour && (isFull || s.detour > 0 && f.class != refused) {
 		m.detour++
+		m.rebalanceLater()
 	}
+}
+
+func (m *multiplexer) rebalanceLater() {
+	m.rebalanceAt = time.Now().Add(time.Minute + upTo(4*time.Minute))
+	signal(m.wake)
 }
 
 // pauseAfter delays the next opening. Streams that were open together count as one failure.
@@ -345,7 +361,7 @@ func (m *multiplexer) succeeded(s *sharedStream) {
 		s.trial = nil
 	}
 	if m.failedOver {
-		m.failedOver, m.rebalanceAt = false, time.Now().Add(time.Minute+upTo(4*time.Minute))
-		signal(m.wake)
+		m.failedOver = false
+		m.rebalanceLater()
 	}
 }

@@ -2,6 +2,7 @@ package holdfast_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -157,4 +158,34 @@ func TestAStreamCanReturnMinutesAfterAFailover(t *testing.T) {
 		revision := must(client.Put(background, "k", "v"))
 		wantEqual(t, must(watch.Next(within(t, patience))).Number, revision)
 	}
+}
+
+func TestOnlyAFewPinnedStreamsOutlastAShortage(t *testing.T) {
+	t.Parallel()
+	const count = 5
+	var merged atomic.Bool
+	acceptOneWatch := func(w http.ResponseWriter, r *http.Request) {
+		var request struct{ Watches []struct{ ID string } }
+		if json.Unmarshal(must(io.ReadAll(r.Body)), &request) != nil || len(request.Watches) == 0 {
+			http.NotFound(w, r)
+			return
+		}
+		merged.CompareAndSwap(false, len(request.Watches) == count)
+		w.Header().Set("Content-Type", "text/event-stream")
+		emit := func(name, data string) { fmt.Fprintf(w, "event: %s\ndata: %s\n\n", name, data) }
+		emit("started", `{"heartbeatMs": 60000}`)
+		emit("watching", `{"id": "0", "startRevision": 1}`)
+		for _, watch := range request.Watches[1:] {
+			emit("ended", `{"id": "`+watch.ID+`", "error": {"code": "overloaded"}}`)
+		}
+		w.(http.Flusher).Flush()
+		<-r.Context().Done()
+	}
+	client := connect(t, holdfast.Options{Endpoints: []string{serve(t, acceptOneWatch).URL}})
+	for i := 0; i < count; i++ {
+		must(client.Watch(background, holdfast.Key(fmt.Sprint(i)), 0))
+	}
+	wantEqual(t, merged.Load(), false)
+	client.SkipRebalanceDelay()
+	eventually(t, "the streams merge", merged.Load)
 }

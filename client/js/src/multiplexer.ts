@@ -12,6 +12,8 @@ const OVERHEAD_BYTES = 48;
 /** Further watches wait and form one batch, so that a slow member does not cost a connection per watch. */
 const MAX_STARTING_STREAMS = 4;
 const MAX_PINNED_STREAMS = 32;
+/** This many pinned streams may outlast a shortage, in addition to one per MAX_WATCHES. */
+const LASTING_PINNED_STREAMS = 3;
 const BUSY_PAUSE_MS = 20;
 const CONSOLIDATION_MS = 1000;
 const CONSOLIDATION_MS_PER_WATCH = 10;
@@ -202,7 +204,8 @@ export class Multiplexer {
 
   /** After a failover, most clients use the same members. This spreads the clients out again. */
   #rebalance(): void {
-    if (this.#unpinned().length < this.#streams.size) return;
+    const pinned = this.#streams.size - this.#unpinned().length;
+    if (pinned > 0 && pinned <= LASTING_PINNED_STREAMS + this.#watchers.size / MAX_WATCHES) return;
     if (this.#canReopenAll()) {
       this.#detour = 0;
       this.#rpc.members.startOver();

@@ -28,6 +28,7 @@ _MERGE_DELAY_PER_WATCH = 0.01
 _MANY_STREAMS = 12  # With more streams, new watches are collected for _BATCH_DELAY.
 _BATCH_DELAY = 0.05
 _MAX_PINNED_STREAMS = 32
+_LASTING_PINNED_STREAMS = 3  # may outlast a shortage, in addition to one per _MAX_WATCHES
 _HEALTHY_TIME = 1
 _SPREAD_DELAY = (60, 300)
 _MAX_LOGINS = 2
@@ -168,7 +169,7 @@ class Streams:
         self._merge_later(postpones=not is_retry)
 
     def _unpinned(self) -> list[_Stream]:
-        """A stream that was open during a shortage is neither merged nor moved, because its watches could be rejected."""
+        """A stream that was open during a shortage is not merged, because its watches could be rejected."""
         return [stream for index, stream in enumerate(self._streams) if stream.detour == self._detour or index >= _MAX_PINNED_STREAMS]
 
     def _skip_address(self, stream: _Stream) -> None:
@@ -206,9 +207,10 @@ class Streams:
 
     def _spread(self) -> None:
         """Without this move, a member that has restarted would stay without clients."""
+        pinned = len(self._streams) - len(self._unpinned())
         if self._transport.outage.last_error or not all(map(self._can_reopen, self._streams)):
             self._spread_later()
-        elif self._unpinned() == self._streams:
+        elif not pinned or pinned > _LASTING_PINNED_STREAMS + len(self._results) // _MAX_WATCHES:
             self._detour = 0
             self._transport.members.spread()
             self._open(self._close(self._streams))

@@ -12,6 +12,17 @@ function put(watch, revision, value = "") {
   watch.send("keys", { changes: [{ entry }], nextRevision: revision + 1, epoch: 1 });
 }
 
+/** Returns a function that makes the pending rebalancing due. */
+function interceptRebalancing(test) {
+  const { set } = Alarm.prototype;
+  let rebalancing;
+  test.mock.method(Alarm.prototype, "set", function (delayMs) {
+    if (delayMs >= 60_000 && delayMs <= 300_000) rebalancing = this;
+    set.call(this, delayMs);
+  });
+  return () => rebalancing.set(0);
+}
+
 describe("streams", { timeout: 4 * LIMIT_MS }, () => {
   it("opens each of many watches only a few times, and ends up with one stream", async (test) => {
     const { client, member } = await connectToFake(test);
@@ -59,12 +70,7 @@ describe("streams", { timeout: 4 * LIMIT_MS }, () => {
 
   it("can return to its member some minutes after a failover", async (test) => {
     const { client, member } = await connectToFake(test, {}, {}, 2);
-    const { set } = Alarm.prototype;
-    let rebalancing;
-    test.mock.method(Alarm.prototype, "set", function (delayMs) {
-      if (delayMs >= 60_000 && delayMs <= 300_000) rebalancing = this;
-      set.call(this, delayMs);
-    });
+    const rebalance = interceptRebalancing(test);
     const watch = await client.watch("key");
     let [failed, stream] = [undefined, await member.watch(ofKey("key"))];
     // The choice is random, so half of the rounds return to the member that has failed.
@@ -76,12 +82,29 @@ describe("streams", { timeout: 4 * LIMIT_MS }, () => {
       moved.send("leaderFound"); // Ends the outage.
       put(moved, revision);
       assert.equal((await watch.next()).value.revision, BigInt(revision));
-      rebalancing.set(0);
+      rebalance();
       stream = await member.watch(({ keys }) => keys.startRevision === String(revision + 1));
       put(stream, revision + 1);
       assert.equal((await watch.next()).value.revision, BigInt(revision + 1));
       await until(() => member.watches.size === 1, "the old streams close");
     }
+  });
+
+  it("keeps only a few pinned streams after a shortage", async (test) => {
+    const { client, member } = await connectToFake(test);
+    const rebalance = interceptRebalancing(test);
+    await client.watch("first");
+    for (const key of ["a", "b", "c", "d"]) {
+      const watch = await client.watch(key);
+      const rejected = await member.watch((one) => ofKey(key)(one) && one.id === "1");
+      rejected.send("ended", { error: { code: "overloaded", message: "" } });
+      put(await member.watch((one) => ofKey(key)(one) && one.id === "0"), 1);
+      await watch.next();
+    }
+    const streams = () => new Set([...member.watches].map(({ response }) => response)).size;
+    await until(() => streams() === 5, "each watch has a stream");
+    rebalance();
+    await until(() => streams() === 1 && member.watches.size === 5, "the streams merge");
   });
 
   it("waits for the time that an overloaded member asks for", async (test) => {

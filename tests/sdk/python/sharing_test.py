@@ -7,7 +7,7 @@ import unittest
 from unittest import mock
 
 from cluster import eventually
-from fake_member import QUEUED_AT, FakeMember
+from fake_member import QUEUED_AT, Exchange, FakeMember
 from sdk_case import PATIENCE, holdfast
 
 
@@ -213,3 +213,17 @@ class Streams(FakeCase):
             failed.streams[0].event("ended", error={"code": "stopping"})
             eventually(lambda: other.requests and failed.streams and not other.streams, "the stream moves and returns", PATIENCE)
         self.assertEqual([len(member.received("streams/watch")) for member in (failed, other)], [2, 1])
+
+    def test_only_a_few_pinned_streams_outlast_a_shortage(self) -> None:
+        def serve_one_watch(stream: Exchange) -> None:
+            stream.start_stream()
+            stream.event("watching", id="0", startRevision=1, seen={"epoch": 1, "clusterId": 1})
+            for watch in stream.body["watches"][1:]:
+                stream.event("ended", id=watch["id"], error={"code": "overloaded"})
+            stream.rfile.read()
+
+        self.enterContext(mock.patch("holdfast._streams._SPREAD_DELAY", (0.5, 0.5)))
+        self.member.methods["streams/watch"] = serve_one_watch
+        for key in "abcde":
+            self.enterContext(self.client.watch(key))
+        eventually(lambda: any(len(one["watches"]) == 5 for one in self.member.received("streams/watch")), "the streams merge", PATIENCE)

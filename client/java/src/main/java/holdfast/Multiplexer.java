@@ -26,6 +26,8 @@ final class Multiplexer {
     /** Streams that are still opening cannot be absorbed, so further watches wait and form a larger batch. */
     private static final int MAX_OPENING_STREAMS = 4;
     private static final int MAX_PINNED_STREAMS = 32;
+    /** This many pinned streams may outlast a shortage, in addition to one per MAX_WATCHES. */
+    private static final int LASTING_PINNED_STREAMS = 3;
     private static final long BATCH_MILLIS = 10;
     private static final long QUIET_MILLIS = 1000;
     private static final long QUIET_MILLIS_PER_WATCH = 10;
@@ -244,8 +246,9 @@ final class Multiplexer {
     }
 
     private void consolidate() {
-        List<WatchStream> unpinned = unpinned();
-        needsRebalancing &= unpinned.size() == streams.size();
+        int pinned = streams.size() - unpinned().size();
+        needsRebalancing &= pinned == 0 || pinned > LASTING_PINNED_STREAMS + streamOf.size() / MAX_WATCHES;
+        List<WatchStream> unpinned = needsRebalancing ? List.copyOf(streams) : unpinned();
         streams.stream().filter(stream -> stream.hasRemovedFeeds() && !unpinned.contains(stream)).toList()
                 .forEach(this::releaseRemovedFeeds);
         List<Feed> feeds = unpinned.stream().flatMap(stream -> stream.feeds().stream()).toList();

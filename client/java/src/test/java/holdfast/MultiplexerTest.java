@@ -120,9 +120,7 @@ class MultiplexerTest extends ServerTestBase {
         var streams = new LinkedBlockingQueue<Request>();
         HttpHandler handler = exchange -> streams.add(ScriptedMember.read(exchange).start());
         try (var first = new FakeMember(handler); var second = new FakeMember(handler)) {
-            var endpoints = Stream.of(first, second).flatMap(one -> Endpoint.parse(one.endpoint()).stream());
-            var core = new Core(new Config(endpoints.toList(), LIMIT.toMillis(), false, null, Tls.off(), "",
-                    Secret.of(true, null, null), isAvailable -> { }, List.of(), ""), Clock.SYSTEM);
+            Core core = coreFor(first, second);
             core.multiplexer().rebalanceAfter(20);
             try (var watcher = new HoldfastClient(core)) {
                 Watch<Revision> watch = watcher.watch("key");
@@ -143,6 +141,38 @@ class MultiplexerTest extends ServerTestBase {
                 } while (port(stream) != port(failed));
             }
         }
+    }
+
+    @Test
+    void onlyAFewPinnedStreamsOutlastAShortage() throws Exception {
+        var streams = new LinkedBlockingQueue<Request>();
+        try (var member = new FakeMember(exchange -> streams.add(ScriptedMember.read(exchange).start()))) {
+            Core core = coreFor(member);
+            try (var watcher = new HoldfastClient(core)) {
+                watcher.watch("first");
+                next(streams);
+                for (int pinned = 1; pinned <= 4; pinned++) {
+                    core.multiplexer().rebalanceAfter(pinned == 4 ? 200 : 60_000);
+                    watcher.watch("key" + pinned);
+                    Json error = Json.object().put("code", "overloaded");
+                    nextWith(streams, 2).emit("ended", Json.object().put("id", "1").put("error", error));
+                    nextWith(streams, 1);
+                }
+                nextWith(streams, 5);
+            }
+        }
+    }
+
+    private static Core coreFor(FakeMember... members) {
+        var endpoints = Stream.of(members).flatMap(one -> Endpoint.parse(one.endpoint()).stream());
+        return new Core(new Config(endpoints.toList(), LIMIT.toMillis(), false, null, Tls.off(), "",
+                Secret.of(true, null, null), isAvailable -> { }, List.of(), ""), Clock.SYSTEM);
+    }
+
+    private static Request nextWith(LinkedBlockingQueue<Request> streams, int watches)
+            throws InterruptedException {
+        Request stream = next(streams);
+        return stream.body().list("watches").size() == watches ? stream : nextWith(streams, watches);
     }
 
     private static Request next(LinkedBlockingQueue<Request> streams) throws InterruptedException {
