@@ -33,9 +33,12 @@ public final class Adapter {
                 Message.of("id", id).with("ok", new Message()).print();
             } else {
                 RequestThread thread = request.has("inside") ? threads.get(request.integer("inside"))
-                        : RequestThread.start(() -> operations.isLock(id));
+                        : RequestThread.start(id, () -> operations.isLock(id));
                 threads.put(id, thread);
                 thread.submit(id, () -> serve(operations, request).with("id", id).print());
+                if (request.text("op").equals("release")) {
+                    threads.get(request.integer("handle")).release(request.integer("handle"));
+                }
             }
         }
         // Returning with an open client shows that the SDK's threads do not keep a program alive.

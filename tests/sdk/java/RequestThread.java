@@ -10,12 +10,16 @@ final class RequestThread {
 
     private final BlockingQueue<Runnable> requests = new LinkedBlockingQueue<>();
     private final Map<Long, State> states = new ConcurrentHashMap<>();
+    private final long firstRequest;
     private Thread thread;
+    private boolean isReleased;
 
-    private RequestThread() {}
+    private RequestThread(long firstRequest) {
+        this.firstRequest = firstRequest;
+    }
 
-    static RequestThread start(BooleanSupplier hasLock) {
-        var started = new RequestThread();
+    static RequestThread start(long firstRequest, BooleanSupplier hasLock) {
+        var started = new RequestThread(firstRequest);
         started.thread = Adapter.startDaemon(() -> started.serve(hasLock));
         return started;
     }
@@ -41,11 +45,16 @@ final class RequestThread {
         });
     }
 
+    /** Ends the thread after its pending requests, if the handle is its outermost lock. */
+    void release(long handle) {
+        requests.add(() -> isReleased = handle == firstRequest);
+    }
+
     private void serve(BooleanSupplier hasLock) {
         try {
             do {
                 requests.take().run();
-            } while (hasLock.getAsBoolean());
+            } while (!isReleased && hasLock.getAsBoolean());
         } catch (InterruptedException e) {
             throw new IllegalStateException("the thread was interrupted between requests", e);
         }
