@@ -44,8 +44,7 @@ class LoadBalancer(unittest.TestCase):
         cls.addClassCleanup(cls.process.kill)
         eventually(cls.admin.exists, f"HAProxy starts: {(directory / 'log').read_text()}")
 
-    def are_up(self):
-        """The members that HAProxy takes for well."""
+    def members_with(self, status: str) -> set[str]:
         with socket.socket(socket.AF_UNIX) as admin:
             if admin.connect_ex(str(self.admin)):  # HAProxy creates the socket before it listens.
                 return set()
@@ -53,10 +52,10 @@ class LoadBalancer(unittest.TestCase):
             lines = admin.makefile().read().splitlines()
         columns = lines[0].removeprefix("# ").split(",")
         servers = [dict(zip(columns, line.split(","))) for line in lines[1:] if line]
-        return {server["svname"] for server in servers if server["status"] == "UP"} & set(self.cluster.names)
+        return {server["svname"] for server in servers if server["status"] == status} & set(self.cluster.names)
 
     def setUp(self):
-        eventually(lambda: self.are_up() == set(self.cluster.names), "all members pass HAProxy's checks")
+        eventually(lambda: self.members_with("UP") == set(self.cluster.names), "all members pass HAProxy's checks")
 
     def curl(self, path, *words):
         files = ["--cacert", self.certs / "ca.pem"]
@@ -96,7 +95,7 @@ class LoadBalancer(unittest.TestCase):
             eventually(lambda: min(done) > 100, "all read")
             killed = self.cluster.leader()
             self.cluster.kill(killed)
-            eventually(lambda: killed not in self.are_up(), "HAProxy sees that the member has gone")
+            eventually(lambda: killed in self.members_with("DOWN"), "HAProxy sees that the member has gone")
             before = list(done)
             eventually(lambda: all(now > then + 100 for now, then in zip(done, before)), "all read on", PATIENCE_SECONDS)
         finally:
