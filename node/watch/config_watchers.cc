@@ -113,8 +113,14 @@ void ConfigWatchers::open(WatchId id, ConfigWatchOptions options, Instant now) {
   watcher.next = watcher.resumes_at = std::max(from, Revision(1));
   if (HOLDFAST_SEEDED_BUG(watch_resumes_one_too_late) && from > Revision(1)) watcher.next = from.next();
   watcher.told = now;
+  watcher.reads_compacted = watcher.wanted.resumes && watcher.next >= first_resumable(now) &&
+                            !may_be_another_clusters(watcher.next, machine_);
   set_turn(id, watcher);
   catch_up(id, watcher);
+}
+
+Revision ConfigWatchers::first_resumable(Instant now) const {
+  return now < grace_ends_ ? compacted_before_ : compacted_;
 }
 
 bool ConfigWatchers::close(WatchId id) {
@@ -228,11 +234,12 @@ void ConfigWatchers::catch_up(WatchId id, Watcher& watcher) {
   }
 }
 
-/// Of one that catches up. It goes by how far the history was compacted, not by what is still there.
+/// Of a watcher that catches up. Compacted history can still be in the checkpoint, but may be incomplete.
 bool ConfigWatchers::is_over(Watcher& watcher) const {
   const Revision first = machine_.first_watchable();
   if (HOLDFAST_SEEDED_BUG(watch_passes_over_what_was_compacted)) watcher.next = std::max(watcher.next, first);
-  if (!watcher.ended && watcher.next < first && !pass_over_compacted(watcher)) {
+  const bool is_spared = watcher.reads_compacted && watcher.next >= machine_.history().first_in_memory();
+  if (!watcher.ended && watcher.next < first && !is_spared && !pass_over_compacted(watcher)) {
     watcher.queue.drop_from(watcher.next);
     watcher.ended =
         Error{Errc::kCompacted,
@@ -414,7 +421,7 @@ void ConfigWatchers::set_turn(WatchId id, Watcher& watcher) {
 }
 
 void ConfigWatchers::run(Instant now) {
-  if (machine_.first_watchable() > compacted_) history_compacted();
+  if (machine_.first_watchable() > compacted_) history_compacted(now);
   while (!turns_.empty() && turns_.begin()->first <= now) {
     const WatchId id = turns_.extract(turns_.begin()).value().second;
     Watcher& watcher = watchers_.at(id);
@@ -429,8 +436,9 @@ void ConfigWatchers::run(Instant now) {
 
 /// A watch that would resume where the history has ended is told at once how far it has come: its member may
 /// be gone before its turn.
-void ConfigWatchers::history_compacted() {
-  compacted_ = machine_.first_watchable();
+void ConfigWatchers::history_compacted(Instant now) {
+  compacted_before_ = std::exchange(compacted_, machine_.first_watchable());
+  grace_ends_ = now + kResumeGrace;
   for (auto& [id, watcher] : watchers_) {
     const bool wants_progress = watcher.wanted.progress > Duration(0);
     if (!wants_progress || !watcher.following || watcher.resumes_at >= compacted_) continue;

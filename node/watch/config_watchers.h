@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -35,6 +36,9 @@ class ConfigWatchers {
   /// Unwanted changes that one take() skips, so that a watcher of one key in a long history stalls nobody.
   static constexpr std::size_t kScanSlice = 2048;
   static constexpr std::size_t kCheckpointReadBytes = 256 << 10;
+  /// For this long after a compaction, a watch that resumes still receives the compacted changes that are in
+  /// memory. Otherwise a compaction would end every watch that happens to be reconnecting.
+  static constexpr Duration kResumeGrace = std::chrono::seconds(10);
 
   ConfigWatchers(const state::Machine& machine, CheckpointStore& checkpoint_store, const PastIndex* index,
                  const Bounds& bounds, Notify notify);
@@ -66,6 +70,7 @@ class ConfigWatchers {
     std::size_t looked_at = 0;
     Revision matched_at = {};  // the latest revision for which on_events() examined it
     bool following = false;
+    bool reads_compacted = false;  // but only from memory
     bool reading_checkpoint = false;
     bool holds_read = false;   // it counts in WatchGroup::reads
     bool awaits_read = false;  // it is in WatchGroup::waiting
@@ -97,7 +102,8 @@ class ConfigWatchers {
   static Revision whole_below(const Watcher& watcher);
   static bool has_whole_revision(const Watcher& watcher);
   void set_turn(WatchId id, Watcher& watcher);
-  void history_compacted();
+  void history_compacted(Instant now);
+  Revision first_resumable(Instant now) const;
 
   const state::Machine& machine_;
   CheckpointStore& checkpoint_store_;
@@ -109,6 +115,8 @@ class ConfigWatchers {
   std::set<std::pair<Instant, WatchId>> turns_;  // of those that run() is to look at
   std::uint64_t replacements_ = 0;  // of the machine: what was asked of the history before is not to be used
   Revision compacted_;              // where the history began when run() looked last
+  Revision compacted_before_;       // the previous value of compacted_
+  Instant grace_ends_;
   Lifetime lifetime_;
 };
 

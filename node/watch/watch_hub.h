@@ -51,6 +51,8 @@ struct ConfigWatchOptions {
   Duration progress{0};
   std::shared_ptr<WatchGroup> group =
       {};  ///< null: the watch has its own limits. Owners: the group's watches
+  /// The client continues an earlier watch or read. See ConfigWatchers::kResumeGrace.
+  bool resumes = false;
 
   /// Whatever its revision.
   bool wants(const config::Change& change) const {
