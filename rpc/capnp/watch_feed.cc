@@ -144,6 +144,7 @@ WatchKeys read_keys_watch(schema::Config::Range0::Reader range, Revision from, s
     request.options.progress = std::max(milliseconds(options.getProgressMs()), kMinProgressInterval);
   }
   if (from) request.seen = {ClusterId(seen.getClusterId()), Revision(seen.getRevision()), seen.getEpoch()};
+  request.options.resumes = request.seen.epoch != 0;
   return request;
 }
 

@@ -64,7 +64,7 @@ class PythonExample(unittest.TestCase):
             self.assertEqual([self.program.line(), self.program.line()], ["app/size = 2", "app/size was deleted"])
 
     def test_it_reads_the_keys_again_after_a_compaction(self):
-        self.restart_while_paused(signal.SIGKILL, "put app/color red", "put app/color blue", "compact")
+        self.restart_while_paused(signal.SIGKILL, "put app/color red", "compact", "put app/color blue", "compact")
         self.assertEqual(self.program.line(), "app/color = blue")
         self.cluster.ok("put", "app/size", "1")
         self.assertEqual(self.program.line(), "app/size = 1")

@@ -314,6 +314,7 @@ class Outages(InFolder):
         self.cluster.start("n1")
         self.cluster.leader()
         self.ok("put", "o/b", "2")
+        self.ok("compact")  # A watch can still resume from before the latest compaction.
         self.ok("del", "o/a")
         self.ok("compact")
         running.send(signal.SIGCONT)

@@ -1,3 +1,4 @@
+#include "node/watch/config_watchers.h"
 #include "tests/catch.h"
 #include "tests/node/watched_machine.h"
 
@@ -118,6 +119,26 @@ TEST_CASE_METHOD(Compacted, "one that wants to hear of its progress hears of it 
   // Its place is there.
   compact(7);
   CHECK(hub.due() > loop.now());
+}
+
+TEST_CASE_METHOD(Compacted, "a watch that resumes just after a compaction reads the changes in memory") {
+  apply(state::BeginEpoch{1});
+  put_some(5);
+  compact(7);
+  ConfigWatchOptions options{config::KeyRange::prefix("/"), Revision(4)};
+  options.resumes = true;
+  CHECK(take_all(open(options)).size() == 3);
+  hub.run();
+  CHECK(take_all(open(options)).size() == 3);
+  SECTION("unlike a new watch") { options.resumes = false; }
+  SECTION("until the grace period ends") { loop.pass(ConfigWatchers::kResumeGrace); }
+  SECTION("until the changes leave memory") { write_checkpoint(); }
+  SECTION("until the next compaction") {
+    put_some(1);
+    compact(8);
+    hub.run();
+  }
+  check_over(open(options));
 }
 
 namespace {

@@ -171,6 +171,12 @@ class Members(WithUsers):
                  for key, value in values.items()]
         return int(self.call("config/transact", transaction={"then": steps})["revision"])
 
+    def compact_without_grace(self) -> None:
+        """A watch can still resume from before the latest compaction, but not from before an earlier one."""
+        self.ok("compact")
+        self.write({"unrelated": "compacted"})
+        self.ok("compact")
+
     def create(self, values):
         """Like write() for new keys, but takes effect only once during a fault."""
         first = next(iter(values))

@@ -108,7 +108,7 @@ class LostData(Following):
         self.proxy.refuse()
         for number in range(3):
             self.cluster.write({"unrelated": str(number)})
-        self.cluster.ok("compact")
+        self.cluster.compact_without_grace()
         self.proxy.heal()
         self.await_reconnection(client)
         self.assert_kept(client, followers, seconds=2)
@@ -150,7 +150,7 @@ class LostData(Following):
         self.proxy.refuse()
         self.cluster.write({self.key: None, self.other: None})
         self.cluster.write({"unrelated": "1"})
-        self.cluster.ok("compact")
+        self.cluster.compact_without_grace()
         self.proxy.heal()
         self.await_current(client, followers, {})
         self.assertEqual(client.logged(LOST), [])
@@ -227,7 +227,7 @@ class LostData(Following):
         self.proxy.refuse()
         while self.cluster.write({"unrelated": "1"}) < revision + 2:
             pass
-        self.cluster.ok("compact")
+        self.cluster.compact_without_grace()
         self.proxy.heal()
         self.await_reconnection(client)
         self.assert_kept(client, [follower], seconds=2)

@@ -50,6 +50,16 @@ class Watches(Scenario):
         self.assertEqual(sorted(shown), list(values), "not the whole revision")
         self.await_copy(client, follower, values)
 
+    def test_a_watch_that_is_reconnecting_survives_a_compaction(self) -> None:
+        client = self.connect()
+        watch = self.watch(client)
+        self.expect_revision(client, watch, self.cluster.write({self.key: "1"}), {self.key: "1"})
+        self.proxy.refuse()
+        missed = self.cluster.write({self.key: "2"})
+        self.cluster.ok("compact")
+        self.proxy.heal()
+        self.expect_revision(client, watch, missed, {self.key: "2"})
+
     def test_compaction_ends_a_watch_and_makes_follow_read_again(self):
         client, kept = self.connect(), self.prefix + "kept"
         watch, follower = self.watch(client), client.open("follow", prefix=self.prefix)
@@ -59,7 +69,7 @@ class Watches(Scenario):
         self.proxy.refuse()
         self.cluster.write({self.key: None})
         self.cluster.write({kept: "2"})
-        self.cluster.ok("compact")
+        self.cluster.compact_without_grace()
         self.proxy.heal()
         self.assertEqual(client.event(watch, "ended")["error"]["code"], "compacted")
         self.await_copy(client, follower, {kept: "2"})
