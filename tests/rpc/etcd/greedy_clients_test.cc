@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/limits.h"
 #include "rpc/etcd/api/keys.pb.h"
 #include "rpc/etcd/api/watch.pb.h"
 #include "rpc/etcd/grpc_service.h"
@@ -224,6 +225,44 @@ TEST_CASE("of many large requests at once over gRPC those are refused that do no
   CHECK(ended.front() == rpc::etcd::refusals::kTooManyRequests.status());
   for (const GrpcClient::Number call : calls) world.other->cancel(call);
   world.check_others_are_served();
+}
+
+TEST_CASE("a gRPC stream that is evicted ends as unavailable, so that etcd's client reopens it") {
+  std::vector<Status> ended;
+  World world;
+  for (int i = 0; i < 100; ++i) {
+    const GrpcClient::Number stream = world.other->begin(
+        kWatch, {[](std::string_view) {}, [&ended](const Status& status) { ended.push_back(status); }});
+    world.other->send_bytes(stream, http2::message(std::string(kMiB, 'x'), kMiB + kMiB / 4));
+  }
+  REQUIRE(world.cluster.run_until([&] { return !ended.empty(); }));
+  CHECK(ended.front() == Status{Code::kUnavailable, "etcdserver: too many requests"});
+}
+
+TEST_CASE("an etcd watch is delayed while the streams of its connection have too many watches together") {
+  std::vector<pb::WatchResponse> responses;
+  World world;
+  const auto open_stream = [&](std::size_t watches) {
+    const auto record = [&](std::string_view bytes) {
+      responses.emplace_back().ParseFromString(std::string(bytes));
+    };
+    const GrpcClient::Number stream = world.other->begin(kWatch, {record, [](const Status&) {}});
+    pb::WatchRequest request;
+    request.mutable_create_request()->set_key("k");
+    for (std::size_t i = 0; i < watches; ++i) world.other->send(stream, request);
+    return stream;
+  };
+  constexpr std::size_t kLimit = limits::kMaxWatchesPerConnection;
+  const GrpcClient::Number first = open_stream(kLimit - 1);
+  REQUIRE(world.cluster.run_until([&] { return responses.size() == kLimit - 1; }));
+  open_stream(2);
+  REQUIRE(world.cluster.run_until([&] { return responses.size() >= kLimit; }));
+  world.check_others_are_served();
+  CHECK(responses.size() == kLimit);
+  world.other->cancel(first);
+  REQUIRE(world.cluster.run_until([&] { return responses.size() > kLimit; }));
+  CHECK(responses.back().created());
+  CHECK_FALSE(responses.back().canceled());
 }
 
 TEST_CASE("streams of gRPC that had a large request each keep none of its memory") {
