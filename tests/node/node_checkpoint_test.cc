@@ -246,11 +246,18 @@ TEST_CASE_METHOD(Follower, "heartbeats are answered while a checkpoint is being 
 
 TEST_CASE_METHOD(
     Follower,
-    "short of space a follower takes no checkpoints, and commands only from a leader that spares it") {
+    "short of space a follower takes no checkpoints, and few commands unless the leader spares it") {
   node.space_changed({raft::DiskSpace::kLow, 1 << 20, 64 << 20});
   raft::AppendEntries command = entries(0, 0, 1);
   command.entries[0].kind = raft::EntryKind::kCommand;
-  command.entries[0].payload = *state::encode({{}, ClusterTime(0), config::Put{"/a", Blob("v"), {}, {}}});
+  const Blob value(std::string(300'000, 'v'));
+  command.entries[0].payload = *state::encode({{}, ClusterTime(0), config::Put{"/a", value, {}, {}}});
+  receive(command);
+  REQUIRE(log.written.size() == 1);
+  log.written.clear();
+  command.previous_index = Index(1);
+  command.previous_term = kTerm;
+  command.entries[0].index = Index(2);
   receive(command);
   CHECK(log.written.empty());
   receive_checkpoint();
