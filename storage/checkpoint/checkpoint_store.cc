@@ -424,8 +424,10 @@ Maintenance SqliteCheckpointStore::maintain() {
   makes_room_ = true;
   Maintenance left = Maintenance::kPollLater;
   try {
-    // Unused pages do not wait for an idle time while they are the cause of a shortage.
-    const bool is_urgent = is_short_of_space() && options_.space->needs(on_.checkpoint->space().unused_bytes);
+    // Unused pages do not wait for an idle time while they are the cause of a shortage, or hold most of the
+    // space that a backup or the log could use.
+    const std::uint64_t unused = on_.checkpoint->space().unused_bytes;
+    const bool is_urgent = is_short_of_space() ? options_.space->needs(unused) : unused > room_bytes();
     left = maintenance_.advance(*on_.checkpoint, is_urgent ? INT_MAX : looks_since_work_);
   } catch (const DiskFull&) {
     if (options_.space == nullptr) throw;
