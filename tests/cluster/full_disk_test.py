@@ -1,5 +1,8 @@
 """What goes on when disks are full, or files may grow no further, and what does not."""
+import contextlib
+import http.client
 import itertools
+import json
 import resource
 import shutil
 import signal
@@ -131,6 +134,18 @@ def free_mebibytes(cluster: Cluster, name: str) -> int:
     return shutil.disk_usage(cluster.dir / name).free >> 20
 
 
+def etcd_status(cluster: Cluster, method: str, **body: object) -> int:
+    with contextlib.closing(http.client.HTTPConnection(cluster.endpoint("n1"), timeout=PATIENCE)) as link:
+        link.request("POST", "/v3/" + method, json.dumps(body))
+        return link.getresponse().status
+
+
+def take_every_byte(cluster: Cluster) -> None:
+    with (cluster.dir / "n1" / "filler").open("ab", buffering=0) as file, contextlib.suppress(OSError):
+        while True:
+            file.write(bytes(1 << 20))
+
+
 class Cleanup(WithMounts):
     """The runbook's remedy for a full disk: delete keys, and compact."""
 
@@ -141,8 +156,11 @@ class Cleanup(WithMounts):
         return cluster
 
     def fill_by_another_program(self, cluster: Cluster, free_bytes: int, lease: int = 0) -> None:
+        """Small entries displace the large ones from the log first, so that the member cannot free the disk by itself."""
         self.assertTrue(put_all(cluster, cache_keys(12_000), 600, lease))
+        bulk.post_all(cluster.endpoint("n1"), "config/put", [{"put": {"key": "size", "value": "small"}}] * 120)
         checkpoint(cluster)
+        eventually(lambda: (cluster.dir / "n1" / "log.db").stat().st_size < 4 << 20, "the log shrinks")
         small_disk.fill(cluster.dir / "n1", 14 << 20, free_bytes)
 
     def check_recovery(self, cluster: Cluster, mebibytes: int) -> None:
@@ -196,6 +214,58 @@ class Cleanup(WithMounts):
         cluster.await_log("n1", "event=space_low")
         cluster.ok("compact")
         cluster.await_log("n1", "event=space_back")
+        self.check_recovery(cluster, 6)
+
+    @background.case
+    def test_the_log_gives_way_without_a_compaction(self) -> None:
+        cluster = self.start()
+        self.assertTrue(put_all(cluster, cache_keys(100), 100_000))
+        checkpoint(cluster)
+        small_disk.fill(cluster.dir / "n1", 9 << 20, 2 << 20)
+        eventually(lambda: cluster.run("lock", "job", "--", "true").status == 0 and free_mebibytes(cluster, "n1") >= 10, "the log shrinks")
+        eventually(lambda: cluster.run("put", "size", "large").status == 0, "writes resume")
+
+    @background.case
+    def test_the_only_full_member_receives_the_delete(self) -> None:
+        cluster = self.start(3)
+        self.fill_by_another_program(cluster, 2 << 20)
+        cluster.await_log("n1", "event=space_low")
+        eventually(lambda: cluster.run("put", "size", "medium").status == 0, "a member with space leads")
+        cluster.ok("del", "cache/", "--prefix")
+        cluster.ok("compact")
+        self.check_recovery(cluster, 8)
+
+    @background.case
+    def test_the_remedy_of_etcd_compacts_at_the_revision_of_the_delete(self) -> None:
+        cluster = self.start()
+        self.fill_by_another_program(cluster, 2 << 20)
+        cluster.await_log("n1", "event=space_low")
+        revision = cluster.ok("del", "cache/", "--prefix")["revision"]
+        self.assertEqual(etcd_status(cluster, "maintenance/defragment"), 429)
+        self.assertEqual(etcd_status(cluster, "kv/compaction", revision=revision), 200)
+        self.assertEqual(etcd_status(cluster, "maintenance/defragment"), 200)
+        self.check_recovery(cluster, 8)
+
+    @background.case
+    def test_another_program_takes_every_byte_before_and_after_a_crash(self) -> None:
+        cluster = self.start()
+        self.fill_by_another_program(cluster, 0)
+        restart(cluster, signal.SIGKILL)
+        take_every_byte(cluster)
+        cluster.ok("del", "cache/", "--prefix")
+        cluster.ok("compact")
+        self.check_recovery(cluster, 6)
+
+    @background.case
+    def test_a_member_that_has_lost_its_reserve_names_the_remedy_and_recovers(self) -> None:
+        cluster = self.start()
+
+        def asks_for_space() -> bool:
+            take_every_byte(cluster)
+            cluster.run("del", "k" * 4000, options=("--timeout", "1s"))
+            return b"remove other files" in cluster.run("health").out
+        eventually(asks_for_space, "the reserve is used up")
+        (cluster.dir / "n1" / "filler").unlink()
         self.check_recovery(cluster, 6)
 
 

@@ -11,7 +11,7 @@ import time
 import small_disk
 from applications import Application, start_etcd_adapter
 from cluster import eventually
-from deployment import ADS_QUOTA, DISK_MIB, MAX_CONNECTIONS, MIB, RECOVERY_LIMIT, Deployment
+from deployment import ADS_QUOTA, DISK_MIB, MAX_CONNECTIONS, MIB, RECOVERY_LIMIT, STANDING_WARNINGS, Deployment
 from driver import Driver
 from members import LIMIT
 from operations import backup, replace_disk, replace_disk_of, replace_machine, restart, settings_file, shuffled_members
@@ -133,13 +133,15 @@ def fill_disks(cluster: Deployment, load: Workload) -> None:
 
 def recover_from_full_disk(cluster: Deployment, load: Workload) -> None:
     def has_recovered() -> bool:
-        """A member keeps unused space in its files for later writes, so the free space does not show whether the history is gone."""
-        return (cluster.run("health").status == 0
-                and all(cluster.metric(name, 'holdfast_disk_bytes{kind="history"}') < 4 * MIB for name in cluster.names))
+        """The writes come last, because an idle cluster must recover without them."""
+        put = {"put": {"key": "batch/state/0", "value": "v" * 100_000}}
+        return (cluster.run("health").status == 0 and cluster.conditions() <= STANDING_WARNINGS
+                and all(cluster.metric(name, 'holdfast_disk_bytes{kind="history"}') < 4 * MIB for name in cluster.names)
+                and all("error" not in cluster.send(name, "config/put", put, "batch") for name in cluster.names))
     cluster.operate("status")
     cluster.operate("del", "batch/cache/", "--prefix")
     cluster.operate("compact")
-    eventually(has_recovered, "every member is healthy and has removed the compacted history", RECOVERY_LIMIT)
+    eventually(has_recovered, "every member is healthy, has removed the compacted history and accepts a write", RECOVERY_LIMIT)
     backup(cluster, load)
 
 
