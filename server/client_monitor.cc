@@ -14,8 +14,9 @@ constexpr std::chrono::seconds kClosedLogInterval{10};
 }  // namespace
 
 void ClientMonitor::check(Instant now) {
+  const std::size_t previous_limit = count_.capacity();
   divide_pool();
-  if (context_.overload.excess_connections() > 0) make_room(now);
+  if (context_.overload.excess_connections() > 0) make_room(previous_limit, now);
   if (now >= next_update_) {
     next_update_ = now + kAccountUpdateInterval;
     connections_.settle();
@@ -39,12 +40,13 @@ void ClientMonitor::divide_pool() {
   buffers_.responses.set_limit(current.response_bytes);
 }
 
-void ClientMonitor::make_room(Instant now) {
+void ClientMonitor::make_room(std::size_t previous_limit, Instant now) {
   rpc::Overload& overload = context_.overload;
   const auto closed = connections_.close_idle(overload.excess_connections(), now);
-  // The limit has fallen below the open connections. A small reserve lets an operator connect afterwards.
-  if (const std::size_t limit = overload.connection_limit(); connections_.size() > limit)
-    log_closed(Cause::kMemory, connections_.shed(connections_.size() - limit + limit / 50), now);
+  // A falling limit must leave a few free connections, or established clients would lock the operator out.
+  const std::size_t limit = count_.capacity();
+  if (const std::size_t kept = limit - limit / 50; limit < previous_limit && connections_.size() > kept)
+    log_closed(Cause::kMemory, connections_.shed(connections_.size() - kept), now);
   std::size_t largest = 0;
   for (const auto& [key, account] : context_.accounts.accounts())
     largest = std::max(largest, account->held.connections);

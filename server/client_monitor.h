@@ -35,7 +35,7 @@ class ClientMonitor {
   enum class Cause { kIdle, kMemory };
 
   void divide_pool();
-  void make_room(Instant now);
+  void make_room(std::size_t previous_limit, Instant now);
   void log_closed(Cause cause, const std::map<const rpc::Account*, std::size_t>& closed, Instant now);
 
   rpc::ServiceContext& context_;
