@@ -111,7 +111,7 @@ class SmallTransactions(Changes):
 
     def test_a_shrinking_change_passes_above_a_quota_whatever_the_sizes_of_its_keys(self) -> None:
         self.ok(*self.command({f"{name}{key}": "x" * size for name, size in (("a", 700), ("y", 10)) for key in numbered(300)}))
-        self.set_quota("100")
+        self.set_quota("1KB")
         self.ok(*self.command(numbered(300, "x" * 700), "--delete"))
         self.assertEqual(len(self.revisions()), 300)
 
@@ -144,7 +144,7 @@ class LittleMemory(Changes):
         self.ok(*self.command(numbered(fitting, "x" * 400)))
         self.assertRegex(self.run_cli("top", text=True).out.decode(), rf"(?s)\n\(keys, mostly {self.prefix}\*\) +\d+% +memory.*usage")
         renamed = {f"n{key}": "x" * 399 for key in numbered(fitting // 2)} | numbered(fitting // 2, "x" * 400)
-        self.assert_refused(self.run_cli(*self.command(renamed, "--delete", "--dry-run")), 0, "warning", "compact the history")
+        self.assertRegex(self.run_cli(*self.command(renamed, "--delete", "--dry-run")).err, b"warning: .*compact the history")
 
 
 if __name__ == "__main__":

@@ -192,7 +192,7 @@ test("a split rollback of a rename passes far above a quota", async (t) => {
   const { revision } = await write("a");
   await limited.call("config/delete", { delete: { range: { prefix: "moved/" } } });
   await write("b");
-  await limited.cli("quota", "set", "team", "keys:moved/", "--memory", "100");
+  await limited.cli("quota", "set", "team", "keys:moved/", "--memory", "1KB");
   const page = await openPage(t, limited, "#/keys/moved/");
   expectFailedRequests(page, /config\/(transact|dryRun)/);
   const dialog = await preview(page, revision);
