@@ -247,6 +247,7 @@ TEST_CASE_METHOD(Follower, "heartbeats are answered while a checkpoint is being 
 TEST_CASE_METHOD(
     Follower,
     "short of space a follower takes no checkpoints, and few commands unless the leader spares it") {
+  receive(raft::AppendEntries{});  // the allowance applies only to a known leader
   node.space_changed({raft::DiskSpace::kLow, 1 << 20, 64 << 20});
   raft::AppendEntries command = entries(0, 0, 1);
   command.entries[0].kind = raft::EntryKind::kCommand;
