@@ -189,13 +189,14 @@ test("a split rollback of a rename passes far above a quota", async (t) => {
     const then = numbers.map((number) => ({ put: { key: `moved/${name}${number}`, value: "v" } }));
     return limited.call("config/transact", { transaction: { then } });
   };
-  const { revision } = await write("a");
-  await limited.call("config/delete", { delete: { range: { prefix: "moved/" } } });
+  await write("a");
+  const { revision } = await limited.call("config/delete", { delete: { range: { prefix: "moved/" } } });
   await write("b");
   await limited.cli("quota", "set", "team", "keys:moved/", "--memory", "1KB");
   const page = await openPage(t, limited, "#/keys/moved/");
   expectFailedRequests(page, /config\/(transact|dryRun)/);
   const dialog = await preview(page, revision);
+  await button(dialog, "Just before this change").click();
   await button(dialog, "Roll back 30 keys").click();
   await allowSplit(dialog);
   await button(dialog, "Roll back 30 keys").click();
