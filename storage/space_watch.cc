@@ -57,7 +57,10 @@ DiskSpace SpaceWatch::space_with(std::uint64_t free_bytes) {
     if (file->is_there || file->bytes == 0) continue;
     // It must not be what makes space low; but once writes have failed, it is what is wanted first.
     const bool has_room = free_bytes >= file->bytes + (left_ <= without ? file->bytes : enough_bytes());
-    if (has_room && hold_back(*file)) continue;
+    if (has_room && hold_back(*file)) {
+      free_bytes -= file->bytes;
+      continue;
+    }
     // Where there is no room in what is said to be free, there is a quota.
     if (has_room || left_ <= without) return without;
   }

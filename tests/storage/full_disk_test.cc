@@ -89,6 +89,8 @@ TEST_CASE(
   CHECK(look_with_free(96'000) == DiskSpace::kLow);
   CHECK(look_with_free(125'000) == DiskSpace::kEnough);
   CHECK(here.holds_back(kReserveFile));
+  CHECK(here.space->give_up_reserve());
+  CHECK(look_with_free(125'000) == DiskSpace::kLow);  // the reserve takes a part of it
 }
 
 TEST_CASE("holding space back is not what makes it low") {
