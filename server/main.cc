@@ -158,6 +158,7 @@ int serve(const Parsed& parsed, Logging& logging) {
 /// KJ requires LibraryLog to be on the stack, and AddressSanitizer would move it elsewhere.
 [[gnu::no_sanitize_address]] int run(const Parsed& parsed) {
   exit_when_out_of_memory(parsed.options.log_format);
+  use_small_thread_stacks();
   Logging logging(parsed.options.log_level, parsed.options.log_format);
   const LibraryLog library_log(logging);
   log_ignored_settings(parsed, logging);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <poll.h>
+#include <pthread.h>
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -73,6 +74,15 @@ void exit_when_out_of_memory(LogFormat format) {
   tzset();  // gmtime_r() would allocate for the time zone at its first call
   std::set_new_handler(log_and_exit);
   if (mi_register_error != nullptr) mi_register_error(on_mimalloc_error, nullptr);
+}
+
+void use_small_thread_stacks() {
+  constexpr std::size_t kStackBytes = 1 << 20;
+  pthread_attr_t attributes;
+  if (pthread_getattr_default_np(&attributes) != 0) return;
+  pthread_attr_setstacksize(&attributes, kStackBytes);
+  pthread_setattr_default_np(&attributes);
+  pthread_attr_destroy(&attributes);
 }
 
 void tolerate_failed_malloc_on_this_thread() { tolerates_failed_malloc = true; }
