@@ -96,7 +96,11 @@ ClientLimits client_limits(const MemoryPlan& plan, const MemoryInUse& use) {
   const ClientLimits& most = plan.most;
   if (plan.budget.usable_bytes == 0) return most;
   const std::size_t buffer_bytes = most.request_bytes + most.response_bytes;
-  const std::uint64_t pool = left_after(pool_bytes(plan, use), buffer_bytes / kGuaranteeDivisor);
+  // On a small member, the buffers for the largest messages exceed their guarantee. They can borrow from the
+  // backlog only while the state is small, because deleting a large state needs the whole backlog.
+  const std::uint64_t excess = left_after(3 * plan.least_buffer_bytes, buffer_bytes / kGuaranteeDivisor);
+  const std::uint64_t pool = left_after(
+      pool_bytes(plan, use), buffer_bytes / kGuaranteeDivisor + std::min(excess, use.state_bytes / 2));
   const std::size_t connection_bytes = plan.pools_connections ? use.connection_bytes : 0;
   const std::size_t guaranteed_watch_bytes = most.watch_bytes / kGuaranteeDivisor;
 

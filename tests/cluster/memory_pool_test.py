@@ -55,7 +55,7 @@ class MemoryPool(PoolCase):
 
     def test_a_large_delete_closes_no_connection(self):
         memory_test.fill(self.cluster, 110_000, 8)
-        self.open_watchers(1200)
+        self.open_watchers(WATCHERS // 3)
         self.cluster.ok("--timeout", "60s", "del", "/", "--prefix")
         self.assertNotIn("event=connections_shed", self.cluster.log("n1"))
 
