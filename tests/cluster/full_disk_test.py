@@ -160,7 +160,7 @@ class Cleanup(WithMounts):
         self.assertTrue(put_all(cluster, cache_keys(12_000), 600, lease))
         bulk.post_all(cluster.endpoint("n1"), "config/put", [{"put": {"key": "size", "value": "small"}}] * 120)
         checkpoint(cluster)
-        eventually(lambda: (cluster.dir / "n1" / "log.db").stat().st_size < 4 << 20, "the log shrinks")
+        eventually(lambda: sum(file.stat().st_blocks * 512 for file in cluster.dir.glob("n1/log.db*")) < 2 << 20, "the log shrinks")
         small_disk.fill(cluster.dir / "n1", 14 << 20, free_bytes)
 
     def check_recovery(self, cluster: Cluster, mebibytes: int) -> None:

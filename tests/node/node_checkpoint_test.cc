@@ -249,7 +249,6 @@ TEST_CASE_METHOD(
     "short of space a follower takes no checkpoints, and few commands unless the leader spares it") {
   receive(raft::AppendEntries{});  // the allowance applies only to a known leader
   node.space_changed({raft::DiskSpace::kLow, 1 << 20, 64 << 20});
-  receive(raft::AppendEntries{Index(), Term(), Index(), 0, Index(), {}});  // introduces the leader
   raft::AppendEntries command = entries(0, 0, 1);
   command.entries[0].kind = raft::EntryKind::kCommand;
   const Blob value(std::string(300'000, 'v'));
