@@ -99,6 +99,8 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   bool is_unwritten() const;
   /// What the log held when it was opened. May be called once.
   LogContents take_contents() { return std::move(contents_); }
+  /// Requires: take_contents() was not called.
+  const LogContents& contents() const { return contents_; }
 
   void start();
   /// Makes everything that was written durable and ends the thread. Completions were posted by then.
