@@ -43,6 +43,15 @@ void Alarm::set(Instant when, Callback<void()> due) { state_->set(when, std::mov
 void Alarm::set_after(Duration delay, Callback<void()> due) {
   state_->set(loop_.now() + delay, std::move(due));
 }
+void Alarm::set(InputDeadline deadline, Callback<void()> expired) {
+  state_->set(deadline.due(), [this, deadline, expired = std::move(expired)]() mutable {
+    if (!deadline.extend(loop_.now())) return expired();
+    set(deadline, std::move(expired));
+  });
+}
+void Alarm::set_input_timeout(Duration timeout, Callback<void()> expired) {
+  set(InputDeadline(loop_.now() + timeout), std::move(expired));
+}
 void Alarm::cancel() { state_->cancel(); }
 
 }  // namespace holdfast::net

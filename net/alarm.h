@@ -5,6 +5,7 @@
 #include "base/callback.h"
 #include "base/time.h"
 #include "net/event_loop.h"
+#include "net/input_deadline.h"
 
 namespace holdfast::net {
 
@@ -20,6 +21,9 @@ class Alarm {
   /// passed. Replaces what was set before. `due` may set or destroy the alarm.
   void set(Instant when, Callback<void()> due);
   void set_after(Duration delay, Callback<void()> due);
+  /// Like set(), for a time limit on input. Each extension waits behind all sockets that are ready.
+  void set(InputDeadline deadline, Callback<void()> expired);
+  void set_input_timeout(Duration timeout, Callback<void()> expired);
   void cancel();
 
  private:

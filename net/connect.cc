@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "net/alarm.h"
 #include "net/capnp/compatibility.h"
 #include "net/resolve.h"
 #include "net/tls_stream.h"
@@ -44,7 +45,7 @@ class Connector::State : public std::enable_shared_from_this<State> {
       : io_(loop.io()),
         endpoint_(endpoint),
         timeout_(timeout),
-        deadline_(io_),
+        deadline_(loop),
         next_attempt_(io_),
         encryption_(std::move(encryption)),
         done_(std::move(done)) {}
@@ -67,7 +68,7 @@ class Connector::State : public std::enable_shared_from_this<State> {
   asio::io_context& io_;
   const Endpoint endpoint_;
   const milliseconds timeout_;
-  asio::steady_timer deadline_;
+  Alarm deadline_;
   asio::steady_timer next_attempt_;
   Addresses addresses_;        // none: its name is being resolved
   std::size_t tried_ = 0;      // of the addresses, so many have had an attempt
@@ -79,12 +80,11 @@ class Connector::State : public std::enable_shared_from_this<State> {
 };
 
 void Connector::State::start(const std::string& ip) {
-  deadline_.expires_after(timeout_);
-  deadline_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error) {
-      self->give_up();
-    }
-  });
+  // The temporary owner keeps this object alive if `done` destroys the connector.
+  const auto expired = [this] { shared_from_this()->give_up(); };
+  // Only TLS waits for input. asio reports an established connection before a timer that became due later.
+  encryption_.use == Encryption::Use::kOff ? deadline_.set_after(timeout_, expired)
+                                           : deadline_.set_input_timeout(timeout_, expired);
   if (Addresses known = known_addresses(ip.empty() ? endpoint_.host : ip); !known.empty()) {
     return connect_to(std::move(known));
   }

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "net/end_of_turn.h"
+#include "net/kj_time.h"
 
 namespace holdfast::net {
 namespace {
@@ -51,10 +52,6 @@ kj::TimePoint steady_now() {
 std::chrono::steady_clock::time_point to_chrono(kj::TimePoint when) {
   const auto nanoseconds = (when - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS;
   return std::chrono::steady_clock::time_point(std::chrono::nanoseconds(nanoseconds));
-}
-
-Instant to_instant(kj::TimePoint when) {
-  return Instant(Duration((when - kj::origin<kj::TimePoint>()) / kj::MICROSECONDS));
 }
 
 /// Tells the time as it is, not as it was when the loop last advanced its timers.

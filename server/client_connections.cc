@@ -38,10 +38,8 @@ void ClientConnections::take(net::Socket socket, Serve serve) {
   Visit& visit = visits_.try_emplace(number, memory_bytes_).first->second;
   visit.set_memory(connection_memory_bytes(net::Protocol::kHttp1, false));
   visit.address = socket.remote().to_string();
-  visit.deadline = loop_.timer()
-                       .afterDelay(patience_.count() * kj::MILLISECONDS)
-                       .then([this, number] { close_if_silent(number); })
-                       .eagerlyEvaluate(nullptr);
+  visit.deadline.emplace(loop_);
+  close_if_silent(number, net::InputDeadline(loop_.now() + patience_));
   visit.socket.emplace(std::move(socket));
   visit.socket->allow_stalls();  // each protocol bounds what waits for its client
   visit.socket->async_open(
@@ -76,9 +74,9 @@ void ClientConnections::spoken(Number number, asio::error_code error, const std:
   socket.set_accounts(visit.accounts);
   const net::Protocol protocol = net::protocol_of(first);
   visit.set_memory(connection_memory_bytes(protocol, socket.is_encrypted()));
-  // The bytes are the start of a request, which has its own time limits. The timer takes 1 KiB.
+  // The bytes are the start of a request, which has its own time limits.
   if (protocol == net::Protocol::kHttp1) {
-    visit.deadline = nullptr;
+    visit.deadline.reset();
   } else if (is_reserve_in_use_(*visit.record)) {
     visit.reserve_deadline = leave_reserve(number, kMaxPeriodsInReserve).eagerlyEvaluate(nullptr);
   }
@@ -186,18 +184,19 @@ bool ClientConnections::are_quiet() {
   return std::exchange(messages_seen_, messages) == messages && owes_nothing;
 }
 
-void ClientConnections::close_if_silent(Number number) {
-  const auto found = visits_.find(number);
-  if (found == visits_.end()) return;
-  const Visit& visit = found->second;
-  if (visit.connection && visit.connection->received() > 0) return;
-  logging_.write(LogLevel::kDebug, "connection_silent", {{"address", visit.address}});
-  close_later(number);
+/// The visit owns the alarm, so the visit exists whenever the alarm fires.
+void ClientConnections::close_if_silent(Number number, net::InputDeadline deadline) {
+  visits_.at(number).deadline->set(deadline.due(), [this, number, deadline]() mutable {
+    const Visit& visit = visits_.at(number);
+    if (visit.connection && visit.connection->received() > 0) return;
+    if (deadline.extend(loop_.now())) return close_if_silent(number, deadline);
+    logging_.write(LogLevel::kDebug, "connection_silent", {{"address", visit.address}});
+    close_later(number);
+  });
 }
 
 kj::Promise<void> ClientConnections::leave_reserve(Number number, int periods) {
-  return loop_.timer()
-      .afterDelay(net::to_kj(kTimeInReserve))
+  return net::after_input_timeout(loop_.timer(), net::to_kj(kTimeInReserve))
       .then([this, number, periods]() -> kj::Promise<void> {
         if (!is_reserve_in_use_(*visits_.at(number).record)) return kj::READY_NOW;
         if (periods > 1 && visits_.at(number).connection->owes_answers())

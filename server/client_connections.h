@@ -13,6 +13,7 @@
 
 #include "base/logging.h"
 #include "base/time.h"
+#include "net/alarm.h"
 #include "net/event_loop.h"
 #include "net/served_connection.h"
 #include "net/socket.h"
@@ -83,7 +84,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
     net::BufferAccounts accounts;
     std::shared_ptr<rpc::ConnectionRecord> record;  // owners: this, the socket and the callers
     std::unique_ptr<net::ServedConnection> connection;
-    kj::Promise<void> deadline = nullptr;
+    std::optional<net::Alarm> deadline;
     kj::Promise<void> reserve_deadline = nullptr;
   };
   using Number = std::uint64_t;
@@ -92,7 +93,7 @@ class ClientConnections final : private kj::TaskSet::ErrorHandler {
   void spoken(Number number, asio::error_code error, const std::string& first, const Serve& serve);
   net::BufferAccounts open_accounts(Number number, const std::string& address);
   void refuse(Number number);
-  void close_if_silent(Number number);
+  void close_if_silent(Number number, net::InputDeadline deadline);
   kj::Promise<void> leave_reserve(Number number, int periods);
   /// Later, and not inside a promise of the connection's own.
   void close_later(Number number);

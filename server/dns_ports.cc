@@ -43,7 +43,7 @@ class DnsPorts::Connection final : private net::ByteStream::Handler {
 
   void start(Place place) {
     place_ = place;
-    close_after(ports_.options_.handshake_timeout);
+    close_when_idle();
   }
 
  private:
@@ -60,14 +60,14 @@ class DnsPorts::Connection final : private net::ByteStream::Handler {
     } else if (std::exchange(is_leaving_, false)) {
       is_answering_ = false;
       ports_.connections_.splice(ports_.connections_.end(), ports_.connections_, place_);
-      close_after(ports_.options_.handshake_timeout);
+      close_when_idle();
       answer_next();
       if (!is_answering_) stream_.set_reading(true);
     }
   }
 
   /// Nothing is read while a reply is owed, so a client that has ended its side has them all.
-  void ended(const std::optional<Error>& /*why*/) override { close_after({}); }
+  void ended(const std::optional<Error>& /*why*/) override { close_soon(); }
 
   void answer_next() {
     if (is_answering_ || incoming_.size() < kLengthBytes) return;
@@ -76,22 +76,26 @@ class DnsPorts::Connection final : private net::ByteStream::Handler {
     if (size > dns::kMaxDatagramBytes) {
       is_answering_ = true;
       stream_.set_reading(false);
-      return close_after({});
+      return close_soon();
     }
     if (incoming_.size() < kLengthBytes + size) return;
     is_answering_ = true;
     stream_.set_reading(false);
     ports_.responder_->answer_on_connection(std::string_view(incoming_).substr(kLengthBytes, size), caller_,
                                             local_, lifetime_.guard([this](std::string reply) {
-                                              if (reply.empty()) return close_after({});
+                                              if (reply.empty()) return close_soon();
                                               reply_ = std::move(reply);
                                               stream_.write_soon();
                                             }));
     incoming_.erase(0, kLengthBytes + size);
   }
 
-  void close_after(Duration delay) {
-    closing_.set_after(delay, [this] { ports_.connections_.erase(place_); });
+  void close_when_idle() {
+    closing_.set_input_timeout(ports_.options_.handshake_timeout,
+                               [this] { ports_.connections_.erase(place_); });
+  }
+  void close_soon() {
+    closing_.set_after({}, [this] { ports_.connections_.erase(place_); });
   }
 
   DnsPorts& ports_;

@@ -199,15 +199,20 @@ void Http1Connection::enter(State state) {
 }
 
 void Http1Connection::set_deadline(Instant deadline) {
-  deadline_ = deadline;
-  if (deadline >= alarm_time_) return;
-  alarm_time_ = deadline;
-  alarm_.set(deadline, [this] { check_deadline(); });
+  deadline_ = net::InputDeadline(deadline);
+  set_alarm();
+}
+
+void Http1Connection::set_alarm() {
+  if (deadline_.due() >= alarm_time_) return;
+  alarm_time_ = deadline_.due();
+  alarm_.set(alarm_time_, [this] { check_deadline(); });
 }
 
 void Http1Connection::check_deadline() {
   alarm_time_ = kNever;
-  if (loop_.now() < deadline_) return set_deadline(deadline_);
+  if (loop_.now() < deadline_.due()) return set_alarm();
+  if (state_ != State::kServing && deadline_.extend(loop_.now())) return set_alarm();
   if (state_ == State::kServing && !is_polling && !std::exchange(is_grace_extended_, true)) {
     return set_deadline(loop_.now() + (kRequestGrace - kPollGrace));
   }

@@ -77,6 +77,7 @@ class Http1Connection final : public net::ServedConnection,
 
   void enter(State state);
   void set_deadline(Instant deadline);
+  void set_alarm();
   void check_deadline();
 
   net::EventLoop& loop_;
@@ -91,7 +92,7 @@ class Http1Connection final : public net::ServedConnection,
   std::size_t discarded_bytes_ = 0;
 
   // A later deadline does not move the alarm, so a request costs no timer operation.
-  Instant deadline_ = kNever;
+  net::InputDeadline deadline_{kNever};
   Instant alarm_time_ = kNever;
   net::Alarm alarm_{loop_};
 

@@ -20,8 +20,8 @@ kj::Promise<std::size_t> HttpRequest::tryRead(void* buffer, std::size_t least, s
   constexpr kj::Duration kBodyTime = 60 * kj::SECONDS;
   if (std::exchange(expects_continue_, false)) send_continue();
   if (complete_body || is_message_stream_) return read_content(buffer, least, most);
-  if (!deadline_) deadline_ = timer_.now() + kBodyTime;
-  auto late = timer_.atTime(*deadline_).then([this]() -> kj::Promise<std::size_t> {
+  if (!deadline_) deadline_.emplace(timer_, kBodyTime);
+  auto late = deadline_->when_expired(timer_).then([this]() -> kj::Promise<std::size_t> {
     is_late_ = true;
     return kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__,
                          kj::heapString("the request took too long to arrive"));

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "net/input_deadline.h"
 #include "rpc/http/transport/headers.h"
 #include "rpc/http/transport/service.h"
 
@@ -48,8 +49,8 @@ class HttpRequest : private kj::AsyncInputStream {
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) final;
 
   kj::Timer& timer_;
-  std::string address_;                    // `path` and `query` point into it
-  std::optional<kj::TimePoint> deadline_;  // set by the first read
+  std::string address_;                         // `path` and `query` point into it
+  std::optional<net::InputDeadline> deadline_;  // set by the first read
   bool expects_continue_ = false;
   bool is_message_stream_ = false;
   bool is_late_ = false;

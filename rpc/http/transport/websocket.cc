@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "net/input_deadline.h"
 #include "rpc/http/transport/io_stream.h"
 #include "rpc/http/transport/websocket_framing.h"
 
@@ -102,7 +103,7 @@ class WebSocketSession final : private kj::AsyncInputStream, private Response {
       if (channel_.is_stopping()) return interrupt(going_away());
       return kj::NEVER_DONE;  // receive() reports the disconnect
     });
-    auto late = channel_.timer.afterDelay(kFirstMessageTime).then([this] {
+    auto late = net::after_input_timeout(channel_.timer, kFirstMessageTime).then([this] {
       return interrupt({WebSocketClose::kPolicyViolation, "send the request within 60 s of the handshake"});
     });
     return stopped.exclusiveJoin(kj::mv(late));
