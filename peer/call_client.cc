@@ -22,49 +22,26 @@ CallClient::CallClient(Context& context, const Peer& peer, Endpoint place)
 CallClient::~CallClient() { disconnect("the connection to the member was closed"); }
 
 void CallClient::dial() {
-  connector_.emplace(
-      context_.loop, place_, context_.timing.connect_timeout,
-      [this](Result<net::Socket> socket) { on_dialled(std::move(socket)); }, context_.encryption);
+  const auto hello = [this] {
+    Hello greeting = hello_of(context_.self, peer_.id, {peer_});
+    greeting.for_calls = true;
+    return greeting;
+  };
+  dialler_.dial(place_, hello, [this](const Result<Decoded>& response) { on_greeting(response); });
 }
 
-void CallClient::on_dialled(Result<net::Socket> socket) {
-  connector_.reset();
-  if (!socket) return give_up(socket.error().message);
-  socket->set_stall_timeout(context_.timing.stall_timeout);
-  net::FramedStreamOptions options;
-  options.max_frame_bytes = kMaxGreetingBytes;
-  options.counters = &counters_;
-  stream_.emplace(std::move(*socket), options);
-  Hello hello = hello_of(context_.self, peer_.id, {peer_});
-  hello.for_calls = true;
-  if (const auto sent = stream_->send(encode(secret_.greet(hello))); !sent)
-    return give_up(sent.error().message);
-  stream_->when_readable([this] { on_greeting(); });
-  alarm_.set_after(context_.timing.handshake_timeout, [this] { give_up("the handshake timed out"); });
-}
-
-void CallClient::on_greeting() {
-  const auto frame = stream_->take();
-  if (!frame) return give_up(frame.error().message);
-  if (!*frame) return give_up("the peer closed the connection during the handshake");
-  const auto decoded = decode(**frame);
-  if (!decoded) return give_up(decoded.error().message);
-  const auto proof = secret_.as_dialling(*decoded);
-  if (!proof) return give_up(proof.error().message);
-  if (*proof) {
-    static_cast<void>(stream_->send(encode(**proof)));  // a failure shows in the next read
-    return stream_->when_readable([this] { on_greeting(); });
-  }
-  if (const auto* refusal = std::get_if<Refusal>(&*decoded)) return give_up(refusal->explanation);
-  const auto* answer = std::get_if<Hello>(&*decoded);
+void CallClient::on_greeting(const Result<Decoded>& response) {
+  if (!response) return give_up(response.error().message);
+  if (const auto* refusal = std::get_if<Refusal>(&*response)) return give_up(refusal->explanation);
+  const auto* answer = std::get_if<Hello>(&*response);
   if (answer == nullptr) return give_up("the peer did not respond with a handshake");
   if (const auto mistake = mistaken(*answer, context_.self, peer_)) return give_up(*mistake);
   // Another version may have been started there since the log's connection was made.
   if (!answer->for_calls) return give_up("the peer's version does not support forwarded requests");
   connected_ = true;
-  stream_->set_max_frame_bytes(limits::kMaxPeerFrameBytes);
-  stream_->when_readable([this] { on_answers(); });
-  stream_->on_progress([this] { on_progress(); });
+  dialler_.stream().set_max_frame_bytes(limits::kMaxPeerFrameBytes);
+  dialler_.stream().when_readable([this] { on_answers(); });
+  dialler_.stream().on_progress([this] { on_progress(); });
   silent_intervals_ = 0;
   meter_.restart();
   alarm_.set_after(context_.timing.alive_interval, [this] { on_interval(); });
@@ -79,11 +56,11 @@ void CallClient::call(std::uint64_t number, Blob payload, node::MemberCalls::Ans
     return refuse(Errc::kLimitExceeded, "a request of " + std::to_string(payload.size()) +
                                             " bytes exceeds the size limit between members");
   }
-  if (stream_->failure()) return refuse(Errc::kUnavailable, stream_->failure()->message);
+  if (dialler_.stream().failure()) return refuse(Errc::kUnavailable, dialler_.stream().failure()->message);
   if (calls_.size() >= kMaxCallsUnderWay) {
     return refuse(Errc::kOverloaded, "too many requests to member '" + peer_.name + "' are in progress");
   }
-  if (unsent_bytes_ + stream_->queued_bytes() > context_.max_queue_bytes) {
+  if (unsent_bytes_ + dialler_.stream().queued_bytes() > context_.max_queue_bytes) {
     return refuse(Errc::kOverloaded, "too many requests are queued for member '" + peer_.name + "'");
   }
   calls_.emplace_hint(calls_.end(), number, std::move(answered));
@@ -95,11 +72,11 @@ void CallClient::call(std::uint64_t number, Blob payload, node::MemberCalls::Ans
 
 /// The calls leave in order, as the connection takes them.
 void CallClient::on_progress() {
-  if (stream_->failure()) return;  // which is told to whoever reads
-  while (!unsent_.empty() && stream_->queued_bytes() < kMaxHandedOverBytes) {
+  if (dialler_.stream().failure()) return;  // which is told to whoever reads
+  while (!unsent_.empty() && dialler_.stream().queued_bytes() < kMaxHandedOverBytes) {
     auto call = unsent_.extract(unsent_.begin());
     unsent_bytes_ -= call.mapped().asBytes().size();
-    static_cast<void>(stream_->send(kj::mv(call.mapped())));
+    static_cast<void>(dialler_.stream().send(kj::mv(call.mapped())));
   }
 }
 
@@ -109,14 +86,14 @@ bool CallClient::cancel(std::uint64_t number) {
     unsent_bytes_ -= unsent->second.asBytes().size();
     unsent_.erase(unsent);
   } else {
-    static_cast<void>(stream_->send(encode(Cancel{number})));
+    static_cast<void>(dialler_.stream().send(encode(Cancel{number})));
   }
   return true;
 }
 
 void CallClient::on_answers() {
   for (int i = 0; i < kFramesPerTurn; ++i) {
-    const auto frame = stream_->take();
+    const auto frame = dialler_.stream().take();
     if (!frame) return give_up(frame.error().message);
     if (!*frame) break;
     auto decoded = decode(**frame);
@@ -129,19 +106,19 @@ void CallClient::on_answers() {
       call.mapped()(std::move(answer->result));
     }
   }
-  if (stream_->ended()) return give_up("the peer closed the connection");
-  stream_->when_readable([this] { on_answers(); });
+  if (dialler_.stream().ended()) return give_up("the peer closed the connection");
+  dialler_.stream().when_readable([this] { on_answers(); });
 }
 
 /// Bytes count, not frames: a large answer may take longer than an interval on a slow line.
 void CallClient::on_interval() {
-  meter_.look(*stream_, context_.traffic[peer_.id]);
+  meter_.look(dialler_.stream(), context_.traffic[peer_.id]);
   if (arrivals() != std::exchange(arrivals_before_, arrivals())) {
     silent_intervals_ = 0;
   } else if (++silent_intervals_ > kMostSilentIntervals) {
     return give_up("the peer stopped responding");
   }
-  if (stream_->queued_bytes() == 0) static_cast<void>(stream_->send(encode(Alive{})));
+  if (dialler_.stream().queued_bytes() == 0) static_cast<void>(dialler_.stream().send(encode(Alive{})));
   alarm_.set_after(context_.timing.alive_interval, [this] { on_interval(); });
 }
 
@@ -157,8 +134,7 @@ void CallClient::give_up(const std::string& reason) {
 
 void CallClient::disconnect(const std::string& reason) {
   if (std::exchange(connected_, false)) context_.calls.remove(peer_.id);
-  connector_.reset();
-  stream_.reset();
+  dialler_.close();
   for (auto& [number, answered] : std::exchange(calls_, {})) {
     const bool sent = !unsent_.contains(number);
     const std::string what = sent ? "the request may have been executed: " : "the request was not sent: ";

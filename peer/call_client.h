@@ -2,14 +2,11 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 
 #include "net/alarm.h"
-#include "net/connect.h"
-#include "net/framed_stream.h"
 #include "node/ports/member_calls.h"
-#include "peer/context.h"
+#include "peer/dialler.h"
 #include "peer/traffic_meter.h"
 
 namespace holdfast::peer {
@@ -34,8 +31,7 @@ class CallClient {
 
  private:
   void dial();
-  void on_dialled(Result<net::Socket> socket);
-  void on_greeting();
+  void on_greeting(const Result<Decoded>& response);
   void on_answers();
   void on_progress();
   void on_interval();
@@ -44,13 +40,11 @@ class CallClient {
   void disconnect(const std::string& reason);
 
   Context& context_;
-  SecretCheck secret_{context_.secret};
   const Peer peer_;
   const Endpoint place_;
-  net::Alarm alarm_;  // the end of the pause, the handshake's deadline, or the interval's end
-  std::optional<net::Connector> connector_;
+  net::Alarm alarm_;              // the end of the pause or of the interval
   net::StreamCounters counters_;  // outlives the stream
-  std::optional<net::FramedStream> stream_;
+  Dialler dialler_{context_, {.max_frame_bytes = kMaxGreetingBytes, .counters = &counters_}};
   TrafficMeter meter_;
   bool connected_ = false;
   std::uint64_t arrivals_before_ = 0;

@@ -1,14 +1,9 @@
 #pragma once
 
-#include <optional>
-
 #include "base/callback.h"
 #include "base/endpoint.h"
-#include "net/alarm.h"
-#include "net/connect.h"
-#include "net/framed_stream.h"
 #include "node/ports/member_report.h"
-#include "peer/context.h"
+#include "peer/dialler.h"
 
 namespace holdfast::peer {
 
@@ -25,17 +20,7 @@ class Inquiry {
   Inquiry(Context& context, const Endpoint& endpoint, node::MemberReport self, Done done);
 
  private:
-  void on_dialled(Result<net::Socket> socket);
-  void on_frame();
-  void finish(Result<node::MemberReport> report);
-
-  Context& context_;
-  node::MemberReport self_;
-  Done done_;
-  SecretCheck secret_{context_.secret};
-  net::Alarm deadline_{context_.loop};
-  std::optional<net::Connector> connector_;
-  std::optional<net::FramedStream> stream_;
+  Dialler dialler_;
 };
 
 }  // namespace holdfast::peer

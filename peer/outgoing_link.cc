@@ -53,54 +53,14 @@ const Endpoint& OutgoingLink::place() const {
 void OutgoingLink::dial() {
   state_ = State::kDialling;
   alarm_.cancel();
-  stream_.reset();
-  connector_.emplace(
-      context_.loop, place(), context_.timing.connect_timeout,
-      [this](Result<net::Socket> socket) { on_dialled(std::move(socket)); }, context_.encryption);
+  const auto hello = [this] { return hello_of(context_.self, peer_.id, {peer_}); };
+  dialler_.dial(place(), hello, [this](const Result<Decoded>& response) { on_greeting(response); });
 }
 
-void OutgoingLink::on_dialled(Result<net::Socket> socket) {
-  connector_.reset();
-  if (!socket) {
-    return give_up(socket.error().message);
-  }
-  state_ = State::kGreeting;
-  socket->set_stall_timeout(context_.timing.stall_timeout);
-  net::FramedStreamOptions options;
-  options.max_frame_bytes = kMaxGreetingBytes;
-  options.max_queue_bytes = context_.max_queue_bytes;
-  stream_.emplace(std::move(*socket), options);
-  if (auto sent = stream_->send(encode(secret_.greet(hello_of(context_.self, peer_.id, {peer_})))); !sent) {
-    return give_up(sent.error().message);
-  }
-  stream_->when_readable([this] { on_greeting(); });
-  alarm_.set_after(context_.timing.handshake_timeout, [this] { give_up("the handshake timed out"); });
-}
-
-void OutgoingLink::on_greeting() {
-  auto frame = stream_->take();
-  if (!frame) {
-    return give_up(frame.error().message);
-  }
-  if (!*frame) {
-    return give_up("the peer closed the connection during the handshake");
-  }
-  const auto decoded = decode(**frame);
-  if (!decoded) {
-    return give_up(decoded.error().message);
-  }
-  const auto proof = secret_.as_dialling(*decoded);
-  if (!proof) return on_refusal({RefusalReason::kEncryption, proof.error().message});
-  if (*proof) {
-    static_cast<void>(stream_->send(encode(**proof)));  // a failure shows in the next read
-    return stream_->when_readable([this] { on_greeting(); });
-  }
-  if (const auto* refusal = std::get_if<Refusal>(&*decoded)) {
-    return on_refusal(*refusal);
-  }
-  if (const auto* hello = std::get_if<Hello>(&*decoded)) {
-    return on_hello(*hello);
-  }
+void OutgoingLink::on_greeting(const Result<Decoded>& response) {
+  if (!response) return give_up(response.error().message);
+  if (const auto* refusal = std::get_if<Refusal>(&*response)) return on_refusal(*refusal);
+  if (const auto* hello = std::get_if<Hello>(&*response)) return on_hello(*hello);
   give_up("the peer did not respond with a handshake");
 }
 
@@ -120,12 +80,12 @@ void OutgoingLink::on_hello(const Hello& answer) {
   copies_refused_ = 0;
   next_pause_ = context_.timing.least_pause;
   meter_.restart();
-  stream_->set_max_frame_bytes(limits::kMaxPeerFrameBytes);
-  stream_->when_readable([this] { on_answer(); });
+  dialler_.stream().set_max_frame_bytes(limits::kMaxPeerFrameBytes);
+  dialler_.stream().when_readable([this] { on_answer(); });
   silent_intervals_ = 0;
   alarm_.set_after(context_.timing.alive_interval, [this] { on_interval(); });
   context_.logging.write(LogLevel::kInfo, "peer_connected",
-                         {{"peer", peer_.name}, {"address", stream_->remote().to_string()}});
+                         {{"peer", peer_.name}, {"address", dialler_.stream().remote().to_string()}});
   shown_data_id_ = answer.data_id;
   shown_run_ = run_of(answer);
   // An older version would take a second connection for the log's next one, and close the first.
@@ -187,7 +147,7 @@ void OutgoingLink::on_refusal(const Refusal& refusal) {
 
 void OutgoingLink::on_answer() {
   for (int i = 0; i < kAnswersPerTurn; ++i) {
-    const auto frame = stream_->take();
+    const auto frame = dialler_.stream().take();
     if (!frame) {
       return give_up(frame.error().message);
     }
@@ -201,16 +161,16 @@ void OutgoingLink::on_answer() {
       on_second_copy(*copy);
     } else if (challenge != nullptr) {
       // A peer that reads nothing must not grow the queue. It repeats its challenge with each refusal.
-      if (!stream_->over_bound()) static_cast<void>(stream_->send(encode(*challenge)));
+      if (!dialler_.stream().over_bound()) static_cast<void>(dialler_.stream().send(encode(*challenge)));
     } else if (!decoded || !std::holds_alternative<Alive>(*decoded)) {
       return give_up("the peer sent unexpected data on a one-way connection");
     }
     silent_intervals_ = 0;
   }
-  if (stream_->ended()) {
+  if (dialler_.stream().ended()) {
     return give_up("the peer closed the connection");
   }
-  stream_->when_readable([this] { on_answer(); });
+  dialler_.stream().when_readable([this] { on_answer(); });
 }
 
 void OutgoingLink::on_second_copy(const SecondCopy& copy) {
@@ -226,14 +186,14 @@ void OutgoingLink::on_second_copy(const SecondCopy& copy) {
 }
 
 void OutgoingLink::on_interval() {
-  meter_.look(*stream_, traffic_);
+  meter_.look(dialler_.stream(), traffic_);
   traffic_.round_trips.add(meter_.round_trip());
   if (++silent_intervals_ > kMostSilentIntervals) {
     return give_up("the peer stopped responding");
   }
   // While something is queued its bytes are sign enough, if they arrive.
-  if (stream_->queued_bytes() == 0) {
-    static_cast<void>(stream_->send(encode(Alive{})));
+  if (dialler_.stream().queued_bytes() == 0) {
+    static_cast<void>(dialler_.stream().send(encode(Alive{})));
   }
   alarm_.set_after(context_.timing.alive_interval, [this] { on_interval(); });
 }
@@ -242,17 +202,17 @@ void OutgoingLink::send(const raft::Message& message) {
   if (state_ != State::kConnected) {
     return;  // it is told of nothing before it is told that it is connected
   }
-  if (stream_->over_bound()) {
+  if (dialler_.stream().over_bound()) {
     ++dropped_;
     traffic_.failures.add();
     if (const auto held_back = context_.lines.pass("queue " + peer_.name, context_.loop.now())) {
       context_.logging.write(
           LogLevel::kWarn, "peer_queue_full",
-          {{"peer", peer_.name}, {"bytes", stream_->queued_bytes()}, {"repeated", *held_back}});
+          {{"peer", peer_.name}, {"bytes", dialler_.stream().queued_bytes()}, {"repeated", *held_back}});
     }
     return;
   }
-  if (const auto sent = stream_->send(encode(message)); !sent) {
+  if (const auto sent = dialler_.stream().send(encode(message)); !sent) {
     ++dropped_;
     traffic_.failures.add();
     context_.logging.write(LogLevel::kError, "peer_message_too_large",
@@ -279,8 +239,7 @@ void OutgoingLink::give_up(const std::string& reason) {
 
 void OutgoingLink::pause() {
   calls_.reset();
-  stream_.reset();
-  connector_.reset();
+  dialler_.close();
   state_ = State::kPausing;
   // Between half and the whole of it: members that lost each other do not dial in step.
   const auto most = static_cast<std::uint64_t>(next_pause_.count());

@@ -6,19 +6,16 @@
 
 #include "base/random.h"
 #include "net/alarm.h"
-#include "net/connect.h"
-#include "net/framed_stream.h"
 #include "peer/call_client.h"
-#include "peer/context.h"
+#include "peer/dialler.h"
 #include "peer/traffic_meter.h"
 
 namespace holdfast::peer {
 
 /// The connection on which this member sends to one other. It dials until it is destroyed.
 ///
-///     pausing --alarm--> dialling --socket--> greeting --Hello--> connected
-///        ^                  |                    |                    |
-///        +---- refused, error, deadline ---------+---- end, error ----+
+///     pausing --alarm--> dialling --Hello--> connected
+///        ^-- refused, error --+---- end, error ---+
 ///
 /// After the Hello, it receives only signs of life, challenges and reports of a second copy. It closes when
 /// the signs of life stop, because the network may have dropped a connection that both kernels consider open.
@@ -45,11 +42,10 @@ class OutgoingLink {
   std::uint64_t dropped() const { return dropped_; }
 
  private:
-  enum class State { kPausing, kDialling, kGreeting, kConnected };
+  enum class State { kPausing, kDialling, kConnected };
 
   void dial();
-  void on_dialled(Result<net::Socket> socket);
-  void on_greeting();
+  void on_greeting(const Result<Decoded>& response);
   void on_hello(const Hello& answer);
   void on_refusal(const Refusal& refusal);
   void on_answer();
@@ -59,7 +55,6 @@ class OutgoingLink {
   void pause();
 
   Context& context_;
-  SecretCheck secret_{context_.secret};
   Peer peer_;
   node::TrafficCounters& traffic_;
   TrafficMeter meter_;
@@ -69,9 +64,9 @@ class OutgoingLink {
   Random random_;
 
   State state_ = State::kPausing;
-  net::Alarm alarm_;  // the end of the pause, the handshake's deadline, or the interval's end
-  std::optional<net::Connector> connector_;
-  std::optional<net::FramedStream> stream_;
+  net::Alarm alarm_;  // the end of the pause or of the interval
+  Dialler dialler_{context_,
+                   {.max_frame_bytes = kMaxGreetingBytes, .max_queue_bytes = context_.max_queue_bytes}};
   std::optional<CallClient> calls_;  // while it is connected to a member that takes calls
   milliseconds next_pause_;
   int silent_intervals_ = 0;
