@@ -4,11 +4,7 @@
 #include <utility>
 
 #include "base/read_file.h"
-#include "net/capnp/rpc_connection.h"
-#include "net/connect.h"
-#include "net/kj_time.h"
-#include "schema/api.capnp.h"
-#include "schema/error.h"
+#include "server/blocking_client.h"
 
 namespace holdfast::server {
 namespace {
@@ -22,81 +18,17 @@ capnp::Data::Reader wire_bytes(const std::string& text) {
   return kj::arrayPtr(text.data(), text.size()).asBytes();
 }
 
+Result<void> log_in_to_service(BlockingClient& client, const std::string& user, const std::string& password) {
+  auto request = client.api().authRequest().send().getAuth().logInRequest();
+  request.setUser(user.c_str());
+  request.setPassword(password.c_str());
+  const auto token = client.call(kj::mv(request), [](auto login) { return string_of(login.getToken()); });
+  if (!token) return fail(token.error());
+  client.set_token(*token);
+  return {};
+}
+
 }  // namespace
-
-/// All methods throw kj::Exception if the connection fails or a response is late.
-class DiscoveryServiceClient::Connection {
- public:
-  Connection(net::EventLoop& loop, const Endpoint& endpoint, const net::Encryption& encryption)
-      : loop_(loop),
-        rpc_(loop.run_until(net::connect(loop, endpoint, kServiceTimeout, encryption))),
-        service_(rpc_.bootstrap().castAs<schema::Holdfast>()),
-        keys_(service_.configRequest().send().getConfig()) {}
-
-  Result<void> log_in(const std::string& user, const std::string& password) {
-    auto request = service_.authRequest().send().getAuth().logInRequest();
-    request.setUser(user.c_str());
-    request.setPassword(password.c_str());
-    const auto response = send(kj::mv(request));
-    const auto outcome = response.getOutcome();
-    if (outcome.isError()) return fail(read_error(outcome.getError()));
-    login_token_ = outcome.getOk().getToken().cStr();
-    return {};
-  }
-
-  /// 0 if the member does not report it.
-  std::uint64_t cluster_id() {
-    auto response = service_.clusterRequest().send().getCluster().selfRequest().send().then(
-        [](auto self) { return self.getMember().getClusterId(); });
-    return loop_.run_until(loop_.timer().timeoutAfter(net::to_kj(kServiceTimeout), kj::mv(response)));
-  }
-
-  Result<Stored> get(const std::string& key) {
-    auto request = keys_.getRequest();
-    auto range = request.initGet().initRange();
-    range.setBegin(wire_bytes(key));
-    range.setEnd(wire_bytes(key + '\0'));
-    const auto response = send(kj::mv(request));
-    const auto outcome = response.getOutcome();
-    if (outcome.isError()) return fail(read_error(outcome.getError()));
-    const auto entries = outcome.getOk().getEntries();
-    if (entries.size() == 0) return Stored{};
-    const auto value = entries[0].getValue().asChars();
-    return Stored{std::string(value.begin(), value.end()), entries[0].getModRevision()};
-  }
-
-  Result<bool> put(const std::string& key, std::uint64_t expected, const std::string& value) {
-    auto request = keys_.putRequest();
-    auto write = request.initPut();
-    write.setKey(wire_bytes(key));
-    write.setValue(wire_bytes(value));
-    write.setConditional(true);
-    write.setExpected(expected);
-    const auto response = send(kj::mv(request));
-    const auto outcome = response.getOutcome();
-    if (!outcome.isError()) return true;
-    const Error error = read_error(outcome.getError());
-    if (error.code == Errc::kRevisionMismatch) return false;
-    return fail(error);
-  }
-
- private:
-  template <typename Params, typename Results>
-  capnp::Response<Results> send(capnp::Request<Params, Results> request) {
-    auto header = request.initCall();
-    header.setTimeoutMs(static_cast<std::uint32_t>(kServiceTimeout.count()));
-    header.setToken(login_token_.c_str());
-    // The service's own timeout comes first, because its error names the cause.
-    return loop_.run_until(loop_.timer().timeoutAfter(net::to_kj(2 * kServiceTimeout),
-                                                      kj::Promise<capnp::Response<Results>>(request.send())));
-  }
-
-  net::EventLoop& loop_;
-  net::RpcConnection rpc_;
-  schema::Holdfast::Client service_;
-  schema::Config::Client keys_;
-  std::string login_token_;
-};
 
 DiscoveryServiceClient::DiscoveryServiceClient(const DiscoveryOptions& options, net::EventLoop& loop)
     : options_(options), loop_(loop), key_(kDiscoveryKeyPrefix + options.token) {}
@@ -125,9 +57,11 @@ template <typename T, typename Request>
 Result<T> DiscoveryServiceClient::call(Request request) {
   try {
     if (connection_.get() == nullptr) {
-      connection_ = kj::heap<Connection>(loop_, options_.endpoints[endpoint_index_], encryption_);
+      // The service's own timeout comes first, because its error names the cause.
+      connection_ = kj::heap<BlockingClient>(loop_, options_.endpoints[endpoint_index_], encryption_,
+                                             kServiceTimeout, 2 * kServiceTimeout);
       const auto logged_in =
-          options_.user.empty() ? Result<void>() : connection_->log_in(options_.user, password_);
+          options_.user.empty() ? Result<void>() : log_in_to_service(*connection_, options_.user, password_);
       if (!logged_in) return fail(on_failure(logged_in.error()));
     }
     Result<T> result = request(*connection_);
@@ -171,7 +105,9 @@ Result<void> DiscoveryServiceClient::check_one_service() {
   std::map<std::uint64_t, std::string> clusters;  // one endpoint of each
   for (const Endpoint& endpoint : options_.endpoints) {
     try {
-      const std::uint64_t id = Connection(loop_, endpoint, encryption_).cluster_id();
+      BlockingClient client(loop_, endpoint, encryption_, kServiceTimeout, kServiceTimeout);
+      const auto self = client.send(client.api().clusterRequest().send().getCluster().selfRequest());
+      const std::uint64_t id = self.getMember().getClusterId();  // 0 if the member does not report it
       if (id != 0) clusters.emplace(id, endpoint.to_string());
     } catch (const kj::Exception&) {
       // One reachable endpoint is enough for discovery, and read() reports the failure if there is none.
@@ -185,11 +121,32 @@ Result<void> DiscoveryServiceClient::check_one_service() {
 }
 
 Result<DiscoveryServiceClient::Stored> DiscoveryServiceClient::read() {
-  return call<Stored>([this](Connection& connection) { return connection.get(key_); });
+  return call<Stored>([this](BlockingClient& client) {
+    auto request = client.api().configRequest().send().getConfig().getRequest();
+    auto range = request.initGet().initRange();
+    range.setBegin(wire_bytes(key_));
+    range.setEnd(wire_bytes(key_ + '\0'));
+    return client.call(kj::mv(request), [](auto page) {
+      const auto entries = page.getEntries();
+      if (entries.size() == 0) return Stored{};
+      const auto value = entries[0].getValue().asChars();
+      return Stored{std::string(value.begin(), value.end()), entries[0].getModRevision()};
+    });
+  });
 }
 
 Result<bool> DiscoveryServiceClient::compare_and_swap(std::uint64_t expected, const std::string& value) {
-  return call<bool>([&](Connection& connection) { return connection.put(key_, expected, value); });
+  return call<bool>([&](BlockingClient& client) -> Result<bool> {
+    auto request = client.api().configRequest().send().getConfig().putRequest();
+    auto write = request.initPut();
+    write.setKey(wire_bytes(key_));
+    write.setValue(wire_bytes(value));
+    write.setConditional(true);
+    write.setExpected(expected);
+    auto written = client.call(kj::mv(request), [](auto) { return true; });
+    if (!written && written.error().code == Errc::kRevisionMismatch) return false;
+    return written;
+  });
 }
 
 }  // namespace holdfast::server

@@ -11,6 +11,8 @@
 
 namespace holdfast::server {
 
+class BlockingClient;
+
 /// Reads and writes the key of one token at the discovery service. Each call runs the loop until it is done.
 ///
 /// Errors of all calls: kUnavailable if a retry may succeed, in which case the retry uses the next endpoint.
@@ -37,8 +39,6 @@ class DiscoveryServiceClient {
   Result<bool> compare_and_swap(std::uint64_t expected, const std::string& value);
 
  private:
-  class Connection;
-
   DiscoveryServiceClient(const DiscoveryOptions& options, net::EventLoop& loop);
 
   /// Connects and logs in if necessary, and then runs `request` on the connection.
@@ -53,7 +53,7 @@ class DiscoveryServiceClient {
   net::Encryption encryption_;
   std::string password_;
   std::size_t endpoint_index_ = 0;
-  kj::Own<Connection> connection_;
+  kj::Own<BlockingClient> connection_;
 };
 
 }  // namespace holdfast::server

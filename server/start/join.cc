@@ -4,12 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "net/capnp/rpc_connection.h"
-#include "net/connect.h"
 #include "net/resolve.h"
 #include "node/membership/admission.h"
 #include "rpc/methods/membership.h"
-#include "schema/api.capnp.h"
+#include "server/blocking_client.h"
 #include "server/listening.h"
 #include "server/start/identity.h"
 #include "server/start/wait_reminder.h"
@@ -36,54 +34,18 @@ ClusterView read_view(schema::Cluster::MemberList::Reader in) {
   return view;
 }
 
-/// One member, while it is asked.
-class AskedMember {
- public:
-  AskedMember(net::EventLoop& loop, const Endpoint& endpoint, const net::Encryption& encryption)
-      : loop_(loop),
-        connection_(loop.run_until(net::connect(loop, endpoint, kOneAttempt, encryption))),
-        cluster_(connection_.bootstrap().castAs<schema::Holdfast>().clusterRequest().send().getCluster()) {}
-
-  Result<ClusterView> members() {
-    const auto answer = outcome_of(cluster_.membersRequest());
-    if (!answer) return fail(answer.error());
-    return read_view((*answer)->getOutcome().getOk());
-  }
-
-  Result<void> add(const raft::Member& member) {
-    auto request = cluster_.addMemberRequest();
-    request.setName(member.name.c_str());
-    request.setPeerAddress(member.peer_address.c_str());
-    const auto answer = outcome_of(kj::mv(request));
-    return answer ? Result<void>() : fail(answer.error());
-  }
-
- private:
-  template <typename Params, typename Results>
-  Result<kj::Own<capnp::Response<Results>>> outcome_of(capnp::Request<Params, Results> request) {
-    request.initCall().setTimeoutMs(static_cast<std::uint32_t>(kOneAttempt.count()));
-    auto answer = kj::heap(loop_.run_until(loop_.timer().timeoutAfter(
-        kOneAttempt.count() * kj::MILLISECONDS, kj::Promise<capnp::Response<Results>>(request.send()))));
-    const auto outcome = answer->getOutcome();
-    if (outcome.isError()) {
-      return fail(Errc::kUnavailable, std::string(outcome.getError().getMessage().cStr()));
-    }
-    return kj::mv(answer);
-  }
-
-  net::EventLoop& loop_;
-  net::RpcConnection connection_;
-  schema::Cluster::Client cluster_;
-};
-
 Result<ClusterView> ask_one(net::EventLoop& loop, const Endpoint& endpoint, const net::Encryption& encryption,
                             const raft::Member& self) {
   try {
-    AskedMember member(loop, endpoint, encryption);
-    auto view = member.members();
+    BlockingClient client(loop, endpoint, encryption, kOneAttempt, kOneAttempt);
+    auto cluster = client.api().clusterRequest().send().getCluster();
+    auto view = client.call(cluster.membersRequest(), read_view);
     if (!view || !is_awaited(view->membership, self)) return view;
-    if (auto named = member.add(self); !named) return fail(named.error());
-    return member.members();
+    auto add = cluster.addMemberRequest();
+    add.setName(self.name.c_str());
+    add.setPeerAddress(self.peer_address.c_str());
+    if (auto named = client.call(kj::mv(add), [](auto) { return true; }); !named) return fail(named.error());
+    return client.call(cluster.membersRequest(), read_view);
   } catch (const kj::Exception& exception) {
     return fail(Errc::kUnavailable, exception.getDescription().cStr());
   }
