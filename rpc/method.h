@@ -19,7 +19,7 @@
 /// A method is the request's struct, or Write<Operation> if the request is an operation of the log.
 /// A method does not compile without these members:
 ///
-///     using Declaration = Declare<NAME, RESPONSE, LEVEL, LIMITS, FILTER>;
+///     using Declaration = Declare<NAME, RESPONSE, LEVEL, LIMITS, FILTER, HAS...>;
 ///     Route route() const;
 ///     void add_uses(Uses& uses) const;                 the required permissions
 ///
@@ -29,17 +29,7 @@
 ///     Operation operation(...) const;                  a write of one operation
 ///     void start(..., Pending pending) const;          a long-running call
 ///
-/// The following members are optional:
-///
-///     std::uint16_t level_of_fields() const;           for fields that need a level above LEVEL
-///     node::Subject waits_for(SubjectStorage&) const;  for a blocking read (rpc/stages/blocking.h)
-///     Revision fixed_revision() const;                 the past revision to read, or zero
-///     std::size_t cost() const;                        of read(); the default is one key
-///     Result<void> check_operations(std::size_t) const;  applies --max-txn-ops
-///     Credentials credentials() const;
-///     const std::string& password_user() const;        the user whose password the request contains
-///     AuditCategory audit_category() const;            by default, the uses decide
-///     void audit(AuditRecord& record) const;           adds details to the audit log
+/// HAS lists the optional members that the method defines.
 namespace holdfast::rpc {
 
 class Gate;
@@ -65,6 +55,21 @@ enum class Filter : std::uint8_t {
   kNone,       ///< the permissions that the request needs cover the entire response
   kInRead,     ///< the read skips what the user may not see, so that a cursor cannot reveal a hidden name
   kAfterRead,  ///< the static function filter(node, gate, user, response) removes items
+};
+
+/// An optional member of a method. The declaration must announce exactly the members that the method defines,
+/// so that a misspelled member is a compile error. All of the functions are const.
+enum class Has : std::uint8_t {
+  kLevelOfFields,    ///< std::uint16_t level_of_fields(), for fields that need a level above LEVEL
+  kWaitsFor,         ///< node::Subject waits_for(SubjectStorage&), for a blocking read
+  kSetsChanged,      ///< static constexpr bool kSetsChanged; see rpc/stages/blocking.h
+  kFixedRevision,    ///< Revision fixed_revision(): the past revision to read, or zero
+  kCost,             ///< std::size_t cost() of read(); the default is one key
+  kCheckOperations,  ///< Result<void> check_operations(std::size_t) applies --max-txn-ops
+  kCredentials,      ///< Credentials credentials()
+  kPasswordUser,     ///< const std::string& password_user(): whose password the request contains
+  kAuditCategory,    ///< AuditCategory audit_category(); by default, the uses decide
+  kAudit,            ///< void audit(AuditRecord&) adds details to the audit log
 };
 
 /// The tokens that identify a caller, in addition to valid tokens.
@@ -95,13 +100,15 @@ struct Name {
 
 /// `kLeaderLevel`: the request is not forwarded to a leader below this feature level, because an older leader
 /// ignores unknown fields, and reports success.
-template <Name kText, typename ResponseType, std::uint16_t kLeaderLevel, Limits kLimitedBy, Filter kFiltered>
+template <Name kText, typename ResponseType, std::uint16_t kLeaderLevel, Limits kLimitedBy, Filter kFiltered,
+          Has... kMembers>
 struct Declare {
   using Response = ResponseType;
   static constexpr std::string_view kName = kText.letters.data();
   static constexpr std::uint16_t kLevel = kLeaderLevel;
   static constexpr Limits kLimits = kLimitedBy;
   static constexpr Filter kFilter = kFiltered;
+  static constexpr bool has([[maybe_unused]] Has member) { return ((member == kMembers) || ...); }
 };
 
 /// The method whose request is `Operation`. Each specialization derives from DeclareWrite.
@@ -109,15 +116,14 @@ template <typename Operation>
 struct Write;
 
 /// An operation's level, validation and permissions are in state/operations/, because all members need them.
-template <Name kName, typename Operation, typename Response, Limits kLimits>
+template <Name kName, typename Operation, typename Response, Limits kLimits, Has... kMembers>
 struct DeclareWrite {
-  using Declaration = Declare<kName, Response, level::kFirst, kLimits, Filter::kNone>;
+  using Declaration = Declare<kName, Response, level::kFirst, kLimits, Filter::kNone, kMembers...>;
   using Traits = state::OperationTraits<Operation>;
 
   const Operation& request;
 
   void add_uses(Uses& uses) const { Traits::add_uses(request, uses); }
-  std::uint16_t level_of_fields() const { return state::level_with_order(request); }
   Result<void> validate() const { return Traits::validate(request); }
   const Operation& operation() const { return request; }
 };
@@ -148,6 +154,16 @@ concept CompleteMethod = requires(const M& method, Uses& uses) {
   requires(D::kFilter == Filter::kAfterRead) == requires {
     requires std::is_pointer_v<decltype(&M::filter)>;
   };
+  requires(D::has(Has::kLevelOfFields) == requires { &M::level_of_fields; });
+  requires(D::has(Has::kWaitsFor) == requires { &M::waits_for; });
+  requires(D::has(Has::kSetsChanged) == requires { &M::kSetsChanged; });
+  requires(D::has(Has::kFixedRevision) == requires { &M::fixed_revision; });
+  requires(D::has(Has::kCost) == requires { &M::cost; });
+  requires(D::has(Has::kCheckOperations) == requires { &M::check_operations; });
+  requires(D::has(Has::kCredentials) == requires { &M::credentials; });
+  requires(D::has(Has::kPasswordUser) == requires { &M::password_user; });
+  requires(D::has(Has::kAuditCategory) == requires { &M::audit_category; });
+  requires(D::has(Has::kAudit) == requires { &M::audit; });
 };
 
 }  // namespace holdfast::rpc

@@ -10,8 +10,8 @@ namespace holdfast::rpc {
 Route route_of(const Request& request) {
   return visit_method(request, []<typename Method>(const Method& method) {
     static_assert(CompleteMethod<Method>,
-                  "a method needs route(), add_uses() and one handler, and validate(), content_bytes() and "
-                  "filter() exactly if its Declaration announces them; see rpc/method.h");
+                  "a method needs route(), add_uses() and one handler, and every other member exactly if its "
+                  "Declaration announces it; check the spelling against rpc/method.h");
     Route route = method.route();
     INVARIANT(!WriteMethod<Method> || !route.is_read(),
               "a write with the route of a read could take effect twice");
@@ -37,6 +37,8 @@ std::uint16_t required_level(const Request& request) {
   return visit_method(request, []<typename Method>(const Method& method) -> std::uint16_t {
     constexpr std::uint16_t kLevel = Method::Declaration::kLevel;
     if constexpr (requires { &Method::level_of_fields; }) return std::max(kLevel, method.level_of_fields());
+    if constexpr (requires { typename Method::Traits; })
+      return std::max(kLevel, state::level_with_order(method.request));
     return kLevel;
   });
 }

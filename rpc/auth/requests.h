@@ -26,7 +26,8 @@ struct LogIn {
   bool reuse = false;         ///< a login that this host got for the same password will do
   bool serializable = false;  ///< needs no quorum; see Gate::add_local_login()
 
-  using Declaration = Declare<"log_in", IssuedToken, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"log_in", IssuedToken, level::kFirst, Limits::kValidated, Filter::kNone,
+                              Has::kPasswordUser, Has::kAuditCategory, Has::kAudit>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses&) const {}
   const std::string& password_user() const { return user; }
@@ -39,7 +40,8 @@ struct LogIn {
 
 /// Ends the caller's token.
 struct LogOut {
-  using Declaration = Declare<"log_out", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration =
+      Declare<"log_out", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.login(); }
   void audit(AuditRecord& record) const { record.own_user(); }
@@ -50,7 +52,8 @@ struct IssueToken {
   std::string user;
   milliseconds ttl{0};
 
-  using Declaration = Declare<"issue_token", IssuedToken, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration =
+      Declare<"issue_token", IssuedToken, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("user:" + user); }
@@ -61,7 +64,8 @@ struct ChangeAuth {
   auth::Change change;
   std::string password = {};  ///< becomes the change's hash; empty: none
 
-  using Declaration = Declare<"change_auth", state::Done, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration =
+      Declare<"change_auth", state::Done, level::kFirst, Limits::kValidated, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { state::OperationTraits<auth::Change>::add_uses(change, uses); }
   void audit(AuditRecord& record) const;
@@ -76,8 +80,8 @@ struct ChangePassword {
   std::string current_password;
   std::string new_password;
 
-  using Declaration =
-      Declare<"change_password", state::Done, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"change_password", state::Done, level::kFirst, Limits::kValidated,
+                              Filter::kNone, Has::kPasswordUser, Has::kAudit>;
   Route route() const { return {AnsweredBy::kLeader, IfLost::kUnknown, Consistency::kLinearizable}; }
   void add_uses(Uses&) const {}  // the current password authenticates the user
   const std::string& password_user() const { return user; }
@@ -113,7 +117,8 @@ struct ShowAuth {
   std::optional<Page> page = {};  ///< of users, of roles, or of one user's roles
   bool serializable = false;
 
-  using Declaration = Declare<"show_auth", AuthView, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration =
+      Declare<"show_auth", AuthView, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses& uses) const;
   std::size_t cost() const { return kCostOfPage; }

@@ -25,7 +25,8 @@ struct ListTokens {
   std::string user;
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"list_tokens", TokenList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration =
+      Declare<"list_tokens", TokenList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kUser, user); }
   std::size_t cost() const { return kCostOfPage; }
@@ -34,7 +35,7 @@ struct ListTokens {
 
 template <>
 struct Write<state::RevokeToken>
-    : DeclareWrite<"revoke_token", state::RevokeToken, state::Done, Limits::kOperation> {
+    : DeclareWrite<"revoke_token", state::RevokeToken, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const {
     if (record.succeeded())

@@ -7,7 +7,7 @@ namespace holdfast::rpc {
 
 template <>
 struct Write<state::ChangeCatalog>
-    : DeclareWrite<"change_catalog", state::ChangeCatalog, state::Done, Limits::kOperation> {
+    : DeclareWrite<"change_catalog", state::ChangeCatalog, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const;
   void audit(AuditRecord& record) const;
 };
@@ -19,8 +19,8 @@ struct Write<state::CreateSession>
 };
 
 template <>
-struct Write<state::EditKeys>
-    : DeclareWrite<"edit_keys", state::EditKeys, state::KeysEdited, Limits::kRequestSize> {
+struct Write<state::EditKeys> : DeclareWrite<"edit_keys", state::EditKeys, state::KeysEdited,
+                                             Limits::kRequestSize, Has::kAuditCategory> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   std::size_t content_bytes() const { return state::content_bytes(request); }
   AuditCategory audit_category() const;

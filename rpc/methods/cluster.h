@@ -99,7 +99,7 @@ struct AddMember {
   bool is_to_vote = false;
 
   using Declaration =
-      Declare<"add_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+      Declare<"add_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const {
@@ -110,8 +110,8 @@ struct AddMember {
 struct PromoteMember {
   std::string name;
 
-  using Declaration =
-      Declare<"promote_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"promote_member", MemberChanged, level::kFirst, Limits::kMessageSize,
+                              Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name); }
@@ -120,8 +120,8 @@ struct PromoteMember {
 struct RemoveMember {
   std::string name;
 
-  using Declaration =
-      Declare<"remove_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"remove_member", MemberChanged, level::kFirst, Limits::kMessageSize,
+                              Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name); }
@@ -131,8 +131,8 @@ struct ReplaceMember {
   std::string name;
   std::string new_name;  ///< a learner that takes over
 
-  using Declaration =
-      Declare<"replace_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"replace_member", MemberChanged, level::kFirst, Limits::kMessageSize,
+                              Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name).text("replacement", new_name); }
@@ -142,7 +142,7 @@ struct ResizeCluster {
   std::uint32_t size = 0;
 
   using Declaration = Declare<"resize_cluster", MemberChanged, level::kManagedMembership,
-                              Limits::kMessageSize, Filter::kNone>;
+                              Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kRepeat); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.details().text("size", std::to_string(size)); }
@@ -157,7 +157,7 @@ struct TransferLeadership {
   std::string name;
 
   using Declaration = Declare<"transfer_leadership", LeadershipTransferred, level::kFirst,
-                              Limits::kMessageSize, Filter::kNone>;
+                              Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::to(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name); }
@@ -175,8 +175,8 @@ struct OwnStatus {
 struct ShowStatus {
   bool for_alarms = false;  ///< only etcd's alarms are told of it, which every user may see
 
-  using Declaration =
-      Declare<"show_status", ClusterStatus, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"show_status", ClusterStatus, level::kFirst, Limits::kMessageSize,
+                              Filter::kNone, Has::kCredentials>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { for_alarms ? uses.login() : uses.cluster(How::kRead); }
   Credentials credentials() const { return Credentials::kLocalLogin; }

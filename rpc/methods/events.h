@@ -65,7 +65,7 @@ struct ListLosses {
   std::optional<Page> page = {};
 
   using Declaration =
-      Declare<"list_losses", LossList, level::kTimeline, Limits::kMessageSize, Filter::kInRead>;
+      Declare<"list_losses", LossList, level::kTimeline, Limits::kMessageSize, Filter::kInRead, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }

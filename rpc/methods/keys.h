@@ -58,7 +58,8 @@ struct GetRange {
            !create_revision.is_set();
   }
 
-  using Declaration = Declare<"get_range", RangePage, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"get_range", RangePage, level::kFirst, Limits::kValidated, Filter::kNone,
+                              Has::kLevelOfFields, Has::kWaitsFor, Has::kFixedRevision>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.keys(How::kRead, range); }
   std::uint16_t level_of_fields() const { return is_plain() ? level::kFirst : level::kSecondRelease; }
@@ -98,7 +99,7 @@ struct FindRevision {
 };
 
 template <>
-struct Write<config::Put> : DeclareWrite<"put", config::Put, state::Done, Limits::kRequestSize> {
+struct Write<config::Put> : DeclareWrite<"put", config::Put, state::Done, Limits::kRequestSize, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   std::size_t content_bytes() const { return request.key.size() + request.value.size(); }
   void audit(AuditRecord& record) const { record.lease(request.lease); }

@@ -13,7 +13,7 @@ namespace holdfast::rpc {
 
 template <>
 struct Write<state::GrantLease>
-    : DeclareWrite<"grant_lease", state::GrantLease, state::LeaseGranted, Limits::kOperation> {
+    : DeclareWrite<"grant_lease", state::GrantLease, state::LeaseGranted, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.resource(request.id); }
 };
@@ -26,7 +26,7 @@ struct Write<state::RevokeLease>
 
 template <>
 struct Write<state::RevokeLeases>
-    : DeclareWrite<"revoke_leases", state::RevokeLeases, state::Deleted, Limits::kOperation> {
+    : DeclareWrite<"revoke_leases", state::RevokeLeases, state::Deleted, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const;
 };
@@ -45,7 +45,8 @@ struct KeepAlive {
   /// Empty, or one for each lease. An older leader ignores the field, and reports no feature level.
   std::vector<ClaimBelief> claims = {};
 
-  using Declaration = Declare<"keep_alive", KeptAlive, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"keep_alive", KeptAlive, level::kFirst, Limits::kValidated, Filter::kNone,
+                              Has::kCredentials, Has::kAuditCategory>;
   Route route() const { return Route::to(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const;
   Credentials credentials() const { return Credentials::kExpiredToken; }
@@ -87,7 +88,7 @@ struct ListLeases {
   bool serializable = false;
 
   using Declaration =
-      Declare<"list_leases", LeaseList, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+      Declare<"list_leases", LeaseList, level::kFirst, Limits::kMessageSize, Filter::kAfterRead, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }

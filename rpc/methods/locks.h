@@ -21,7 +21,8 @@ struct AcquireLock {
   /// locks/enqueue: a claim that has to wait is answered immediately, with the token zero.
   bool returns_when_queued = false;
 
-  using Declaration = Declare<"acquire_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone>;
+  using Declaration = Declare<"acquire_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone,
+                              Has::kLevelOfFields, Has::kAudit>;
   Route route() const {
     return Route::write(IfLost::kRepeat,
                         acquire.queue && !returns_when_queued ? Route::kWaitsForLock : Route::kNoFlags);
@@ -47,20 +48,21 @@ struct DowngradeLock {
 
 template <>
 struct Write<state::CancelAcquire>
-    : DeclareWrite<"cancel_acquire", state::CancelAcquire, state::Done, Limits::kOperation> {
+    : DeclareWrite<"cancel_acquire", state::CancelAcquire, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kRepeat, Route::kRelease); }
   void audit(AuditRecord& record) const { record.lease(request.lease); }
 };
 
 template <>
 struct Write<state::ReleaseLock>
-    : DeclareWrite<"release_lock", state::ReleaseLock, state::Done, Limits::kOperation> {
+    : DeclareWrite<"release_lock", state::ReleaseLock, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered | Route::kRelease); }
   void audit(AuditRecord& record) const { record.fencing_token(request.token); }
 };
 
 template <>
-struct Write<lock::Unlock> : DeclareWrite<"unlock", lock::Unlock, state::Done, Limits::kOperation> {
+struct Write<lock::Unlock>
+    : DeclareWrite<"unlock", lock::Unlock, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.fencing_token(request.token); }
 };
@@ -111,7 +113,8 @@ struct ShowLocks {
   std::string lock;
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"show_locks", LockList, level::kFirst, Limits::kMessageSize, Filter::kInRead>;
+  using Declaration = Declare<"show_locks", LockList, level::kFirst, Limits::kMessageSize, Filter::kInRead,
+                              Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const {
     lock.empty() ? uses.login() : uses.names(How::kRead, What::kLocks, lock);
@@ -141,8 +144,8 @@ struct InspectLocks {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration =
-      Declare<"inspect_locks", LockReport, level::kFirst, Limits::kValidated, Filter::kInRead>;
+  using Declaration = Declare<"inspect_locks", LockReport, level::kFirst, Limits::kValidated, Filter::kInRead,
+                              Has::kWaitsFor>;
   Route route() const;
   void add_uses(Uses& uses) const {
     lock.empty() ? uses.login() : uses.names(How::kRead, What::kLocks, lock);
@@ -171,8 +174,8 @@ struct ListHeldKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
-  using Declaration =
-      Declare<"list_held_keys", HeldKeyList, level::kTimeline, Limits::kMessageSize, Filter::kInRead>;
+  using Declaration = Declare<"list_held_keys", HeldKeyList, level::kTimeline, Limits::kMessageSize,
+                              Filter::kInRead, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }

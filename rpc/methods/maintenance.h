@@ -99,7 +99,7 @@ struct MakeBackup {
   bool or_what_it_has = false;  ///< if it cannot do so in time: that may be all that is left
 
   using Declaration = Declare<"make_backup", std::shared_ptr<const Backup>, level::kFirst,
-                              Limits::kMessageSize, Filter::kNone>;
+                              Limits::kMessageSize, Filter::kNone, Has::kCredentials>;
   Route route() const {
     return serializable ? Route::read(AnsweredBy::kThisMember, true) : Route::to(AnsweredBy::kThisMember);
   }

@@ -11,14 +11,15 @@
 namespace holdfast::rpc {
 
 template <>
-struct Write<state::SetQuota> : DeclareWrite<"set_quota", state::SetQuota, state::Done, Limits::kOperation> {
+struct Write<state::SetQuota>
+    : DeclareWrite<"set_quota", state::SetQuota, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const;
 };
 
 template <>
 struct Write<state::RemoveQuota>
-    : DeclareWrite<"remove_quota", state::RemoveQuota, state::Done, Limits::kOperation> {
+    : DeclareWrite<"remove_quota", state::RemoveQuota, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.resource("quota:" + request.name); }
 };
@@ -40,7 +41,8 @@ struct ListQuotas {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration = Declare<"list_quotas", QuotaList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration =
+      Declare<"list_quotas", QuotaList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }  // read() skips the quotas that do not concern the user
   std::size_t cost() const { return kCostOfPage; }

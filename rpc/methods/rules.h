@@ -10,7 +10,8 @@
 namespace holdfast::rpc {
 
 template <>
-struct Write<state::SetRule> : DeclareWrite<"set_rule", state::SetRule, state::Done, Limits::kOperation> {
+struct Write<state::SetRule>
+    : DeclareWrite<"set_rule", state::SetRule, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.details().text("rule", rule_text(request.rule)); }
 };
@@ -31,7 +32,8 @@ struct ListRules {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration = Declare<"list_rules", RuleList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration =
+      Declare<"list_rules", RuleList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }  // read() skips the rules that do not concern the user
   std::size_t cost() const { return kCostOfPage; }

@@ -27,7 +27,8 @@ struct ListRuns {
   std::string prefix = {};  ///< of the locks
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"list_runs", RunList, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration =
+      Declare<"list_runs", RunList, level::kFirst, Limits::kValidated, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const {
     uses.found.push_back({How::kRead, What::kLocks, config::KeyRange::prefix(prefix)});
@@ -38,7 +39,8 @@ struct ListRuns {
 };
 
 template <>
-struct Write<lock::StartRun> : DeclareWrite<"start_run", lock::StartRun, state::Done, Limits::kOperation> {
+struct Write<lock::StartRun>
+    : DeclareWrite<"start_run", lock::StartRun, state::Done, Limits::kOperation, Has::kAudit> {
   /// Like a release, the request has priority, because the lock is idle in the meantime.
   Route route() const { return Route::write(IfLost::kRepeat, Route::kRelease); }
   void audit(AuditRecord& record) const { record.fencing_token(request.token); }
@@ -46,7 +48,7 @@ struct Write<lock::StartRun> : DeclareWrite<"start_run", lock::StartRun, state::
 
 template <>
 struct Write<state::ForgetRuns>
-    : DeclareWrite<"forget_runs", state::ForgetRuns, state::Deleted, Limits::kOperation> {
+    : DeclareWrite<"forget_runs", state::ForgetRuns, state::Deleted, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const {
     record.details().number("older_than_ms", count_of(request.older_than));

@@ -15,7 +15,8 @@ namespace holdfast::rpc {
 
 template <>
 struct Write<state::RegisterInstance>
-    : DeclareWrite<"register_instance", state::RegisterInstance, state::Done, Limits::kRequestSize> {
+    : DeclareWrite<"register_instance", state::RegisterInstance, state::Done, Limits::kRequestSize,
+                   Has::kLevelOfFields, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   std::uint16_t level_of_fields() const;
   std::size_t content_bytes() const;
@@ -23,22 +24,22 @@ struct Write<state::RegisterInstance>
 };
 
 template <>
-struct Write<state::DeregisterInstance>
-    : DeclareWrite<"deregister_instance", state::DeregisterInstance, state::Done, Limits::kOperation> {
+struct Write<state::DeregisterInstance> : DeclareWrite<"deregister_instance", state::DeregisterInstance,
+                                                       state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
 };
 
 template <>
 struct Write<state::SetMaintenance>
-    : DeclareWrite<"set_maintenance", state::SetMaintenance, state::Done, Limits::kOperation> {
+    : DeclareWrite<"set_maintenance", state::SetMaintenance, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
 };
 
 template <>
 struct Write<state::MarkInstance>
-    : DeclareWrite<"mark_instance", state::MarkInstance, state::Done, Limits::kOperation> {
+    : DeclareWrite<"mark_instance", state::MarkInstance, state::Done, Limits::kOperation, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
 };
@@ -63,8 +64,8 @@ struct ListServices {
   std::optional<Page> page = {};
   std::string search = {};  ///< a part of the name, or of an instance's tag or address, in any letter case
 
-  using Declaration =
-      Declare<"list_services", ServiceList, level::kFirst, Limits::kMessageSize, Filter::kInRead>;
+  using Declaration = Declare<"list_services", ServiceList, level::kFirst, Limits::kMessageSize,
+                              Filter::kInRead, Has::kLevelOfFields, Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::uint16_t level_of_fields() const { return search.empty() ? level::kFirst : level::kTimeline; }
@@ -99,8 +100,8 @@ struct ResolveService {
   std::optional<Page> page = {};
   bool routable = false;  ///< only the instances that receive traffic
 
-  using Declaration =
-      Declare<"resolve_service", InstanceList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"resolve_service", InstanceList, level::kFirst, Limits::kMessageSize,
+                              Filter::kNone, Has::kLevelOfFields, Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kServices, service); }
   std::uint16_t level_of_fields() const;
@@ -126,8 +127,8 @@ struct ListInstances {
   bool any_case = false;
   bool serializable = false;
 
-  using Declaration =
-      Declare<"list_instances", ListedInstances, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  using Declaration = Declare<"list_instances", ListedInstances, level::kFirst, Limits::kMessageSize,
+                              Filter::kAfterRead, Has::kCost, Has::kAudit>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, serializable); }
   void add_uses(Uses& uses) const;
   void audit(AuditRecord& record) const;

@@ -40,8 +40,8 @@ struct Transact {
   state::Transaction transaction;
   std::vector<Read> reads;  ///< one for each step that is no transaction
 
-  using Declaration =
-      Declare<"transact", TransactionAnswer, level::kFirst, Limits::kRequestSize, Filter::kNone>;
+  using Declaration = Declare<"transact", TransactionAnswer, level::kFirst, Limits::kRequestSize,
+                              Filter::kNone, Has::kLevelOfFields, Has::kCheckOperations>;
   Route route() const;
   void add_uses(Uses& uses) const;
   std::uint16_t level_of_fields() const;
@@ -59,7 +59,8 @@ struct DryRunTransaction {
   Transact write;
   node::Growth earlier = {};
 
-  using Declaration = Declare<"dry_run", node::DryRun, level::kFirst, Limits::kRequestSize, Filter::kNone>;
+  using Declaration = Declare<"dry_run", node::DryRun, level::kFirst, Limits::kRequestSize, Filter::kNone,
+                              Has::kCheckOperations, Has::kAuditCategory>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const;
   AuditCategory audit_category() const { return AuditCategory::kRead; }
