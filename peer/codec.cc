@@ -374,7 +374,8 @@ Result<Decoded> read_refusal(schema::Refusal::Reader in) {
   }
   return Decoded(Refusal{static_cast<RefusalReason>(reason), tame(in.getExplanation(), kMaxExplanationBytes),
                          tame(in.getName(), limits::kMaxNameBytes),
-                         tame(in.getPeerAddress(), limits::kMaxAddressBytes), raft::RunId(in.getLiveRun())});
+                         tame(in.getPeerAddress(), limits::kMaxAddressBytes), raft::RunId(in.getLiveRun()),
+                         in.getIsSuperseded()});
 }
 
 /// A failure of a kind that this version does not know may have taken effect.
@@ -473,6 +474,7 @@ Frame encode(const Refusal& refusal) {
   out.setName(refusal.name.c_str());
   out.setPeerAddress(refusal.peer_address.c_str());
   out.setLiveRun(refusal.live_run.value());
+  out.setIsSuperseded(refusal.is_superseded);
   return capnp::messageToFlatArray(builder);
 }
 

@@ -83,6 +83,7 @@ struct Refusal {
   std::string peer_address = {};
   /// With kSecondCopy: the run of the connected process, if it has answered the challenge for the receiver.
   raft::RunId live_run = {};
+  bool is_superseded = false;  ///< with live_run: the cluster has chosen that process instead of the receiver
 
   friend bool operator==(const Refusal&, const Refusal&) = default;
 };

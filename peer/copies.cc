@@ -15,6 +15,11 @@ bool contains_run(const std::vector<raft::RunId>& runs, raft::RunId run) {
   return std::find(runs.begin(), runs.end(), run) != runs.end();
 }
 
+raft::RunId run_on_record(MemberId member, const std::vector<Peer>& peers) {
+  const auto record = std::ranges::find(peers, member, &Peer::id);
+  return record == peers.end() ? raft::RunId() : record->run;
+}
+
 /// Whether the membership shows that `coming` is the real member, and that `there` is the copy.
 bool takes_over(const Hello& coming, const Hello& there, raft::RunId recorded, raft::RunId dialed) {
   if (!recorded || !contains_run(coming.runs, recorded)) return false;
@@ -33,9 +38,20 @@ bool is_second_copy(const Hello& coming, const Hello& there, const std::vector<P
                     raft::RunId dialed) {
   if (!run_of(coming) || !run_of(there) || run_of(coming) == run_of(there)) return false;
   if (HOLDFAST_SEEDED_BUG(remembered_run_displaces) && contains_run(coming.runs, run_of(there))) return false;
-  const auto record =
-      std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == coming.member; });
-  return record == peers.end() || !takes_over(coming, there, record->run, dialed);
+  return !takes_over(coming, there, run_on_record(coming.member, peers), dialed);
+}
+
+Lineage lineage_of(const Hello& coming, const Hello& there, const Identity& self,
+                   const std::vector<Peer>& peers) {
+  if (contains_run(coming.runs, run_of(there))) return Lineage::kDescendant;
+  // An uncommitted or outdated record is not the cluster's choice.
+  if (self.settled_membership < self.membership_index || knows_more(coming, self)) return Lineage::kUnknown;
+  // `there` is a snapshot of `coming`, and must not lock out its running original.
+  if (contains_run(there.runs, run_of(coming))) return Lineage::kUnknown;
+  const raft::RunId recorded = run_on_record(coming.member, peers);
+  const bool is_superseded = contains_run(there.runs, recorded) && !contains_run(coming.runs, recorded) &&
+                             !HOLDFAST_SEEDED_BUG(old_machine_is_not_marked);
+  return is_superseded ? Lineage::kSuperseded : Lineage::kUnknown;
 }
 
 void AnsweredChallenges::add(raft::RunId run) {
@@ -46,11 +62,11 @@ void AnsweredChallenges::add(raft::RunId run) {
 
 bool AnsweredChallenges::contains(raft::RunId run) const { return contains_run(runs_, run); }
 
-Refusal refuse_second_copy(const Hello& coming, const Hello& there, const std::string& address,
-                           const AnsweredChallenges& answered) {
+Refusal refuse_second_copy(const Hello& coming, const Hello& there, Lineage lineage,
+                           const std::string& address, const AnsweredChallenges& answered) {
   const bool is_concurrent =
       answered.contains(run_of(coming)) || HOLDFAST_SEEDED_BUG(open_connection_proves_a_copy);
-  const bool may_be_restart = !is_concurrent && contains_run(coming.runs, run_of(there));
+  const bool may_be_restart = !is_concurrent && lineage != Lineage::kUnknown;
   Refusal refusal{RefusalReason::kSecondCopy,
                   "member '" + coming.name + "' is already connected from " + address};
   refusal.explanation +=
@@ -59,12 +75,18 @@ Refusal refuse_second_copy(const Hello& coming, const Hello& there, const std::s
                      : ": two processes are running as the same member, because a machine or data directory "
                        "was copied or a --name was reused; stop the duplicate";
   if (is_concurrent) refusal.live_run = run_of(there);
+  refusal.is_superseded =
+      lineage == Lineage::kSuperseded && (is_concurrent || HOLDFAST_SEEDED_BUG(rolled_back_disk_is_marked));
   return refusal;
 }
 
-bool proves_copy(const Refusal& refusal, const Identity& self) {
-  return refusal.reason == RefusalReason::kSecondCopy && refusal.live_run &&
-         contains_run(self.runs, refusal.live_run) && refusal.live_run != self.runs.back();
+bool proves_copy(const Refusal& refusal, const Identity& self, const Peer& dialed) {
+  // The answer may have locked out the other process, and one of the two must remain.
+  if (refusal.reason != RefusalReason::kSecondCopy || self.has_answered_challenge) return false;
+  // A peer with another address may belong to a copy of the whole cluster, which has its own records.
+  if (refusal.is_superseded) return parse_endpoint(refusal.peer_address) == dialed.endpoint;
+  return refusal.live_run && contains_run(self.runs, refusal.live_run) &&
+         refusal.live_run != self.runs.back();
 }
 
 }  // namespace holdfast::peer

@@ -30,6 +30,7 @@ struct Identity {
   bool is_waiting = false;          ///< the process is no member yet, and only responds to inquiries
   std::string member_pattern = {};  ///< --member-address; empty without automatic membership
   std::vector<Endpoint> voter_addresses = {};  ///< see AddressBook::voter_addresses()
+  bool has_answered_challenge = false;         ///< in this run; see proves_copy()
 };
 
 /// Another member, and where it listens for peers.

@@ -50,7 +50,7 @@ IncomingLink::IncomingLink(Context& context, Owner& owner, net::Socket socket)
       owner_(owner),
       stream_(std::move(socket), greeting_options(counters_, context.max_queue_bytes)),
       alarm_(context.loop) {
-  alarm_.set_after(context_.timing.handshake_timeout, [this] { close("the handshake timed out"); });
+  alarm_.set_input_timeout(context_.timing.handshake_timeout, [this] { close("the handshake timed out"); });
   stream_.when_readable([this] { on_greeting(); });
 }
 
@@ -143,7 +143,7 @@ void IncomingLink::reply_refusal(const Hello& hello, const Refusal& refusal) {
                             {"repeated", *held_back}});
   }
   send_last(encode(Refusal{refusal.reason, refusal.explanation, context_.self.name,
-                           context_.self.peer_address, refusal.live_run}));
+                           context_.self.peer_address, refusal.live_run, refusal.is_superseded}));
 }
 
 void IncomingLink::send_last(Frame frame) {
@@ -221,8 +221,10 @@ std::optional<std::string> IncomingLink::receive_call(Decoded frame) {
 
 Refusal IncomingLink::refuse_rival(const Hello& coming, const std::string& address) {
   static_cast<void>(stream_.send(encode(SecondCopy{address})));
-  if (greeting_.answers_challenges) static_cast<void>(stream_.send(encode(Challenge{run_of(coming)})));
-  return refuse_second_copy(coming, greeting_, stream_.remote().to_string(), answered_);
+  const Lineage lineage = lineage_of(coming, greeting_, context_.self, owner_.peers());
+  if (greeting_.answers_challenges && lineage != Lineage::kUnknown)
+    static_cast<void>(stream_.send(encode(Challenge{run_of(coming)})));
+  return refuse_second_copy(coming, greeting_, lineage, stream_.remote().to_string(), answered_);
 }
 
 /// Bytes count, not messages: a large one may take longer than an interval on a slow line.

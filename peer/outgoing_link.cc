@@ -136,7 +136,7 @@ void OutgoingLink::on_refusal(const Refusal& refusal) {
   }
   pause();
   if (!refused_) return;
-  if (proves_copy(refusal, context_.self) && context_.events.proven_copy)
+  if (proves_copy(refusal, context_.self, peer_) && context_.events.proven_copy)
     return context_.events.proven_copy(peer_.name);
   if (refusal.reason == RefusalReason::kSecondCopy && ++copies_refused_ < kMostRefusalsAsCopy) return;
   context_.events.refused(peer_.id, reason);
@@ -160,6 +160,7 @@ void OutgoingLink::on_answer() {
     if (copy != nullptr) {
       on_second_copy(*copy);
     } else if (challenge != nullptr) {
+      context_.self.has_answered_challenge = true;
       // A peer that reads nothing must not grow the queue. It repeats its challenge with each refusal.
       if (!dialler_.stream().over_bound()) static_cast<void>(dialler_.stream().send(encode(*challenge)));
     } else if (!decoded || !std::holds_alternative<Alive>(*decoded)) {

@@ -97,6 +97,7 @@ struct Refusal {
   name @2 :Text;                   # of the member that refuses; empty from versions before 0.5.0
   peerAddress @3 :Text;            # likewise
   liveRun @4 :UInt64;              # with secondCopy: the run that has answered the challenge for the receiver; 0: none
+  isSuperseded @5 :Bool;           # with liveRun: the cluster has chosen that process instead of the receiver
   enum Reason { wrongCluster @0; unknownMember @1; wrongMember @2; protocolVersion @3; otherData @4; secondCopy @5; otherState @6; encryption @7; otherPattern @8; }
 }
 

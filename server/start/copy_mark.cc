@@ -21,11 +21,12 @@ Result<bool> is_marked_as_copy(storage::DataDirectory& directory, const storage:
 
 std::string copy_explanation(const storage::DataDirectory& directory, const storage::Identity& identity) {
   return "the data directory " + directory.path().string() + " is a copy of member \"" + identity.name +
-         "\", and was started while the original was running. To make it a separate cluster, give it its own "
-         "addresses, start it with --force-new-cluster=" +
+         "\", and was started while that member was running elsewhere. If the member has moved, disable this "
+         "service. To make the copy a separate cluster, give it its own addresses, start it with "
+         "--force-new-cluster=" +
          identity.name +
          ", and let the other members join with empty data directories. To make it the real member, stop the "
-         "original permanently, delete the file " +
+         "other process permanently, delete the file " +
          (directory.path() / kCopyMarkFile).string() + ", and start it again";
 }
 

@@ -68,6 +68,31 @@ class Static(CopyTest):
             copy.await_ready(name)
             self.assert_serves_as_one(original)
 
+    def test_the_old_machine_of_a_moved_member_stays_away_until_the_operator_returns_to_it(self) -> None:
+        with Cluster() as old:
+            self.assert_serves_as_one(old)
+            name = next(name for name in old.names if name != old.leader())
+            old.kill(name, signal.SIGTERM)
+            new = self.copy(old, Cluster(), [name])
+            new.start(name)
+            new.await_ready(name)
+            eventually(lambda: new.log(name).count("event=peer_connected") >= 2, "both peers have accepted the new machine")
+            old.start(name)
+            self.assert_exits_as_copy(old, name)
+
+            new.kill(name)
+            old.start(name)
+            self.assert_exits_as_copy(old, name)
+            self.assertNotIn("event=starting", old.log(name))
+
+            (old.dir / name / "copy").unlink()
+            old.start(name)
+            old.await_ready(name)
+            self.assert_serves_as_one(old)
+            new.start(name)
+            self.assert_exits_as_copy(new, name)
+            self.assert_serves_as_one(old)
+
     def test_a_proven_copy_becomes_a_separate_cluster(self) -> None:
         with Cluster() as original:
             self.assert_serves_as_one(original)

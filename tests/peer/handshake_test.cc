@@ -126,18 +126,57 @@ TEST_CASE(
   CHECK(is_second_copy(hello_with({1, 3}), hello_with({1, 2}), {}));
 }
 
-TEST_CASE("only a remembered run that has answered the challenge for this start proves a copy") {
-  const auto is_proven = [](const std::vector<std::uint64_t>& own, std::uint64_t answered_run) {
-    Identity self = identity(2);
+TEST_CASE("a process is superseded only if it lacks a current, committed record that its rival has") {
+  Identity self = identity(1);
+  self.membership_index = self.settled_membership = Index(5);
+  const auto lineage = [&self](const std::vector<std::uint64_t>& own, std::uint64_t on_record) {
+    Hello coming = hello_with(own);
+    coming.membership_index = Index(5);
+    const Peer record{MemberId(2), "n2", kAnyPort, "data-2", RunId(on_record)};
+    return lineage_of(coming, hello_with({1, 2, 3}), self, {record});
+  };
+  CHECK(lineage({1, 2, 3, 4}, 3) == Lineage::kDescendant);
+  CHECK(lineage({1, 4}, 3) == Lineage::kSuperseded);
+  CHECK(lineage({1, 4}, 2) == Lineage::kSuperseded);
+  CHECK(lineage({1, 4}, 1) == Lineage::kUnknown);
+  CHECK(lineage({1, 4}, 0) == Lineage::kUnknown);
+  CHECK(lineage({1, 4}, 9) == Lineage::kUnknown);
+  CHECK(lineage({1, 2}, 3) == Lineage::kUnknown);
+  self.settled_membership = Index(4);
+  CHECK(lineage({1, 4}, 3) == Lineage::kUnknown);
+  self.membership_index = Index(4);
+  CHECK(lineage({1, 4}, 3) == Lineage::kUnknown);
+}
+
+TEST_CASE("only a rival that has answered the challenge for this start proves a copy") {
+  Identity self = identity(2);
+  Peer dialed{MemberId(1), "n1", Endpoint{"n1", 1}};
+  const auto is_proven = [&](const std::vector<std::uint64_t>& own, Lineage lineage,
+                             std::uint64_t answered_run) {
     self.runs = runs(own);
     AnsweredChallenges answered;
     answered.add(RunId(answered_run));
-    return proves_copy(refuse_second_copy(hello_with(own), hello_with({1, 2}), "h:1", answered), self);
+    Refusal refusal = refuse_second_copy(hello_with(own), hello_with({1, 2}), lineage, "h:1", answered);
+    refusal.peer_address = "n1:1";
+    return proves_copy(std::get<Refusal>(decode(encode(refusal)).value()), self, dialed);
   };
-  CHECK(is_proven({1, 2, 3}, 3));
-  CHECK_FALSE(is_proven({1, 2, 3}, 4));
-  CHECK_FALSE(is_proven({1, 2, 3, 4}, 3));
-  CHECK_FALSE(is_proven({1, 3}, 3));
+  CHECK(is_proven({1, 2, 3}, Lineage::kDescendant, 3));
+  CHECK_FALSE(is_proven({1, 2, 3}, Lineage::kDescendant, 4));
+  CHECK_FALSE(is_proven({1, 2, 3, 4}, Lineage::kDescendant, 3));
+  CHECK_FALSE(is_proven({1, 3}, Lineage::kUnknown, 3));
+  CHECK(is_proven({1, 3}, Lineage::kSuperseded, 3));
+  CHECK_FALSE(is_proven({1, 3, 4}, Lineage::kSuperseded, 3));
+
+  SECTION("a process that may have locked out its rival stays") {
+    self.has_answered_challenge = true;
+    CHECK_FALSE(is_proven({1, 2, 3}, Lineage::kDescendant, 3));
+    CHECK_FALSE(is_proven({1, 3}, Lineage::kSuperseded, 3));
+  }
+  SECTION("the records of a copied cluster do not count") {
+    dialed.elsewhere = {dialed.endpoint};
+    dialed.endpoint = Endpoint{"n1.production", 1};
+    CHECK_FALSE(is_proven({1, 3}, Lineage::kSuperseded, 3));
+  }
 }
 
 TEST_CASE("members with different patterns refuse each other, and a missing pattern is no mismatch") {

@@ -42,15 +42,22 @@ class CopyWorld {
   void move_to_another_pattern();
   void start_copy_while_original_is_down();
   void bootstrap_from_a_copy();
+  void move_member();
+  void roll_back_member();
+  void run_rivals();
 
   Machine& add_machine(std::size_t ordinal, ClusterId cluster, std::size_t size, const char* pattern);
   Machine& copy_of(std::size_t ordinal, const char* pattern);
+  Machine& snapshot_of(std::size_t ordinal);
+  void switch_to(std::size_t ordinal, Machine& successor);
+  void reboot_old_machine(Machine& old, Machine& current);
   void install();
   void adopt();
   void restart(Machine& machine, bool is_power_failure);
   void restart_some(const Machines& machines);
   void await_connections();
   void await_service();
+  void await_records();
   void write_and_read();
   void check_keys(const Machine& machine, std::size_t writes);
   void check_accepted(const Machine& machine, const Machine& peer);
@@ -69,6 +76,7 @@ class CopyWorld {
   bool is_automatic_ = true;
   bool may_accept_copies_ = false;  // a copy looks like a restart while its original is down
   Machines originals_;
+  Machines rivals_;  // originals of one member, of which the cluster may choose any
   std::uint64_t writes_ = 0;
   std::vector<std::string> acknowledged_;  // by the originals, in order
   std::vector<std::string> keys_of_copies_;
@@ -82,7 +90,9 @@ Outcome CopyWorld::run(bool trace) {
   };
   network_.on_proven_copy = [this](const Machine& machine) {
     record("proven copies", machine.label);
-    if (machine.is_original) verdict_.fail(Invariant::kMembership, machine.label + " is marked as a copy");
+    const bool has_rival = std::erase(rivals_, &machine) != 0 && !rivals_.empty();
+    if (machine.is_original && !has_rival)
+      verdict_.fail(Invariant::kMembership, machine.label + " is marked as a copy");
   };
   try {
     live();
@@ -98,7 +108,8 @@ void CopyWorld::live() {
       &CopyWorld::copy_running_members,    &CopyWorld::copy_running_members,
       &CopyWorld::copy_to_another_pattern, &CopyWorld::copy_to_another_pattern,
       &CopyWorld::move_to_another_pattern, &CopyWorld::start_copy_while_original_is_down,
-      &CopyWorld::bootstrap_from_a_copy};
+      &CopyWorld::bootstrap_from_a_copy,   &CopyWorld::move_member,
+      &CopyWorld::roll_back_member,        &CopyWorld::run_rivals};
   network_.maintain();
   write_and_read();
   (this->*kScenarios.at(random_.below(kScenarios.size())))();
@@ -237,6 +248,66 @@ void CopyWorld::bootstrap_from_a_copy() {
   restart_some(everybody);
 }
 
+/// A stopped member's directory is copied to a new machine, and the old machine keeps its service enabled.
+void CopyWorld::move_member() {
+  is_automatic_ = random_.chance(30);
+  install();
+  const std::size_t ordinal = random_.below(size_);
+  if (random_.chance(30)) {
+    record("worlds with old versions", "");
+    Machine& peer = *originals_[(ordinal + 1) % size_];
+    peer.is_old = true;
+    restart(peer, false);
+  }
+  Machine& old = *originals_[ordinal];
+  network_.crash(old, random_.chance(30));
+  Machine& moved = snapshot_of(ordinal);
+  record("moved members", old.label);
+  switch_to(ordinal, moved);
+  reboot_old_machine(old, moved);
+  if (random_.chance(50)) return;
+  record("returns to the old machine", old.label);
+  network_.crash(moved, true);
+  old.is_marked = false;
+  switch_to(ordinal, old);
+  reboot_old_machine(moved, old);
+}
+
+/// Only one process of the member runs at a time, so none may be marked.
+void CopyWorld::roll_back_member() {
+  is_automatic_ = random_.chance(30);
+  install();
+  const std::size_t ordinal = random_.below(size_);
+  Machine& snapshot = snapshot_of(ordinal);
+  restart(*originals_[ordinal], false);
+  await_records();
+  record("rollbacks", originals_[ordinal]->label);
+  network_.crash(*originals_[ordinal], random_.chance(70));
+  switch_to(ordinal, snapshot);
+}
+
+/// Supervisors keep restarting two machines of one member. At most one of them may be marked.
+void CopyWorld::run_rivals() {
+  is_automatic_ = false;
+  install();
+  const std::size_t ordinal = random_.below(size_);
+  if (random_.chance(50)) network_.crash(*originals_[ordinal], random_.chance(50));
+  const Machines both = {originals_[ordinal], &snapshot_of(ordinal)};
+  both.back()->is_original = true;
+  rivals_ = both;
+  record("rivalries", both.front()->label);
+  for (int round = 0; round < 12 && rivals_.size() == 2; ++round) {
+    Machine& machine = *both[random_.below(2)];
+    network_.crash(machine, random_.chance(30));
+    run_for(10, 1500);
+    network_.start(machine);
+    run_for(10, 1500);
+  }
+  run_for(2000, 3000);  // until the refusals in transit have arrived
+  for (Machine* const machine : both) network_.crash(*machine, false);
+  if (!rivals_.empty()) switch_to(ordinal, *std::exchange(rivals_, {}).front());
+}
+
 /// A machine is an original if it is the first machine with its name. Other machines are in staging.
 Machine& CopyWorld::add_machine(std::size_t ordinal, ClusterId cluster, std::size_t size,
                                 const char* pattern) {
@@ -280,6 +351,45 @@ Machine& CopyWorld::copy_of(std::size_t ordinal, const char* pattern) {
   Machine& copy = add_machine(ordinal, original.cluster, size_, pattern);
   copy.member->copy_disk_of(*original.member);
   return copy;
+}
+
+/// A copy with the original's options, except that a static member may have its own address.
+Machine& CopyWorld::snapshot_of(std::size_t ordinal) {
+  Machine& copy = copy_of(ordinal, kOriginalPattern);
+  if (!is_automatic_ && random_.chance(70)) copy.member->fix_peer_address(copy.location);
+  return copy;
+}
+
+/// Makes `successor` the real member, which may start in a crash loop. Requires: its predecessor is down.
+void CopyWorld::switch_to(std::size_t ordinal, Machine& successor) {
+  Machine& predecessor = *std::exchange(originals_[ordinal], &successor);
+  predecessor.is_original = false;
+  successor.is_original = true;
+  if (predecessor.location == successor.member->peer_address()) predecessor.location.clear();
+  successor.location = successor.member->peer_address();
+  may_accept_copies_ = true;  // a handshake of the predecessor can arrive late
+  for (std::uint64_t crashes = random_.below(4); crashes > 0; --crashes) {
+    network_.start(successor);
+    run_for(10, 1500);
+    network_.crash(successor, random_.chance(50));
+  }
+  network_.start(successor);
+  await_records();
+  may_accept_copies_ = false;
+}
+
+/// Once `old` has been refused, no restart of `current` or of its peers may let it in.
+void CopyWorld::reboot_old_machine(Machine& old, Machine& current) {
+  network_.start(old);
+  run_until(kRejoinTimeout, [&old] { return old.is_marked; });
+  run_for(2000, 3000);  // until no abandoned handshake is in transit
+  network_.crash(old, false);
+  restart_some(originals_);
+  network_.crash(current, random_.chance(50));
+  network_.start(old);
+  run_for(4000, 7000);
+  network_.start(current);
+  await_records();
 }
 
 void CopyWorld::install() {
@@ -340,6 +450,14 @@ void CopyWorld::await_service() {
   const auto has_read = [&](const Machine* machine) { return writes_read_[machine] > writes; };
   if (!run_until(kServeTimeout, [&] { return std::ranges::all_of(originals_, has_read); }))
     verdict_.fail(Invariant::kConvergence, "not every original member serves a new write");
+}
+
+/// Waits until every original has the current runs on record, and no abandoned handshake is in transit.
+void CopyWorld::await_records() {
+  await_connections();
+  await_service();
+  run_for(2000, 4000);
+  await_connections();
 }
 
 /// Writes a new key through every leader, and reads from every original.

@@ -34,6 +34,7 @@ peer::Identity identity_of(Machine& machine) {
   self.runs = member.runs();
   self.state_index = greeting.info->state_index;
   if (machine.is_old) return self;
+  self.has_answered_challenge = machine.has_answered_challenge;
   self.member_pattern = machine.pattern;
   machine.addresses->set_membership(*greeting.record);
   self.voter_addresses = machine.addresses->voter_addresses();
@@ -89,6 +90,7 @@ Duration HandshakeNetwork::delay() {
 void HandshakeNetwork::start(Machine& machine) {
   if (machine.member->up() || machine.is_marked) return;
   machine.links.clear();
+  machine.has_answered_challenge = false;
   const bool follows_pattern = !machine.pattern.empty() && !machine.is_old;
   const bool ignores_pattern = !machine.pattern.empty() && machine.is_old;
   machine.addresses.emplace(ignores_pattern ? decltype(machine.configured)() : machine.configured,
@@ -259,13 +261,18 @@ void HandshakeNetwork::receive_hello(const Shared& connection) {
 
 void HandshakeNetwork::refuse_rival(const Shared& connection, const Shared& rival) {
   verdict_.trace("second copy", connection->acceptor->label + " refuses " + connection->dialer->label);
-  if (rival->hello.answers_challenges && !connection->acceptor->is_old) {
+  Machine& machine = *connection->acceptor;
+  const peer::Lineage lineage =
+      peer::lineage_of(connection->hello, rival->hello, identity_of(machine), located_peers(machine));
+  if (rival->hello.answers_challenges && lineage != peer::Lineage::kUnknown && !machine.is_old) {
     to_dialer(rival, [this, rival, run = peer::run_of(connection->hello)] {
+      rival->dialer->has_answered_challenge = true;
       to_acceptor(rival, [rival, run] { rival->answered.add(run); });
     });
   }
-  const peer::Refusal refusal =
-      peer::refuse_second_copy(connection->hello, rival->hello, rival->dialer->location, rival->answered);
+  peer::Refusal refusal = peer::refuse_second_copy(connection->hello, rival->hello, lineage,
+                                                   rival->dialer->location, rival->answered);
+  refusal.peer_address = machine.member->peer_address();
   to_dialer(connection, [this, connection, refusal] { receive_refusal(connection, refusal); });
 }
 
@@ -273,7 +280,9 @@ void HandshakeNetwork::receive_refusal(const Shared& connection, const peer::Ref
   Machine& machine = *connection->dialer;
   if (machine.links[connection->hello.expected].outgoing != connection) return;
   close_outgoing(machine, connection->hello.expected);
-  if (machine.is_old || machine.is_marked || !peer::proves_copy(refusal, identity_of(machine))) return;
+  const peer::Peer dialed = located_peer(machine, connection->hello.expected);
+  if (machine.is_old || machine.is_marked || !peer::proves_copy(refusal, identity_of(machine), dialed))
+    return;
   machine.is_marked = true;
   on_proven_copy(machine);
   schedule_.after(Duration(0), [this, &machine] { crash(machine, false); });

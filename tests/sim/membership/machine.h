@@ -54,6 +54,7 @@ struct Machine {
   // The state of its process.
   std::optional<peer::AddressBook> addresses;
   std::map<MemberId, Links> links;
+  bool has_answered_challenge = false;
 };
 
 }  // namespace holdfast::sim::automatic

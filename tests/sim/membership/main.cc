@@ -34,10 +34,14 @@ Coverage coverage_of_copies() {
       {"forced copies", 2},
       {"late handshakes", 50},
       {"moved clusters", 5},
+      {"moved members", 5},
       {"power failures", 100},
       {"proven copies", 20},
       {"refusals for the pattern", 10},
       {"restored copies", 2},
+      {"returns to the old machine", 2},
+      {"rivalries", 5},
+      {"rollbacks", 5},
       {"worlds with old versions", 10},
   };
 }
