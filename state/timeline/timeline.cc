@@ -38,6 +38,11 @@ void Timeline::start(WallTime now, bool has_reasons) {
   }
 }
 
+void Timeline::mark_incomplete(WallTime until) {
+  for (std::size_t group = 0; group < groups_.size(); ++group)
+    widen_gap({static_cast<Group>(group), ""}, until);
+}
+
 void Timeline::add(Event event, bool has_reasons, milliseconds ttl) {
   shorten(event.detail);
   shorten(event.user);

@@ -38,6 +38,8 @@ class Timeline {
   void add(Event event, bool has_reasons, milliseconds ttl = {});
   /// Nothing is known of the time before the first call.
   void start(WallTime now, bool has_reasons);
+  /// Records that events of any subject may be missing up to this time, as after a restore.
+  void mark_incomplete(WallTime until);
   /// A lower limit takes effect as events are added.
   void set_max_bytes(std::uint64_t bytes) { max_bytes_ = bytes; }
   std::uint64_t max_bytes() const { return max_bytes_; }
