@@ -74,7 +74,8 @@ struct Holder {
   bool is_asked_to_resign = false;
   std::string successor = {};  ///< that it is asked to resign for; empty: the next in the queue
   Eviction eviction = {};
-  ClusterTime free_at{0};  ///< of a former holder: the end of its lock delay
+  ClusterTime free_at{0};        ///< of a former holder: the end of its lock delay
+  Revision value_revision = {};  ///< of a leader's last proclamation; zero: none since feature level 13
   friend bool operator==(const Holder&, const Holder&) = default;
 };
 

@@ -25,11 +25,15 @@ std::vector<Token> tokens_among(const std::map<Token, Holder>& holders, Token wa
 }  // namespace
 
 Result<void> LockTable::proclaim(std::string_view lock, Token token, const std::string& value,
-                                 const Moment& moment, std::vector<Change>& changes) {
+                                 const Moment& moment, std::vector<Change>& changes, Revision revision) {
   if (Result<void> leads = check_leader(lock, token); !leads) return leads;
-  if (find_holder(lock, token)->terms.value == value) return {};
+  const Holder& current = *find_holder(lock, token);
+  if (revision ? revision <= current.value_revision : current.terms.value == value) return {};
   const std::string name(lock);
-  const Holder& leader = update_holder(name, token, [&](Holder& held) { held.terms.value = value; });
+  const Holder& leader = update_holder(name, token, [&](Holder& held) {
+    held.terms.value = value;
+    held.value_revision = revision;
+  });
   changes.push_back(change_of(ChangeType::kProclaimed, name, leader, moment));
   return {};
 }

@@ -229,7 +229,8 @@ void add_cells(Row& row, const lock::Holder& holder) {
   add_claim_cells(row, holder);
   add(row, cell(holder.waited), cell(std::uint64_t{holder.is_asked_to_resign}), holder.successor,
       holder.eviction.by, holder.eviction.why, cell(holder.free_at), cell(holder.terms.at_least));
-  add(row, cell(holder.terms.keep), cell(std::uint64_t{holder.terms.defers_run}), cell(holder.terms.at_most));
+  add(row, cell(holder.terms.keep), cell(std::uint64_t{holder.terms.defers_run}), cell(holder.terms.at_most),
+      cell(holder.value_revision.value()));
 }
 
 void add_cells(Row& row, const lock::Waiter& waiter) {
@@ -408,6 +409,7 @@ lock::Holder read_holder(RowReader& row, Token token) {
   holder.terms.keep = row.time();
   holder.terms.defers_run = row.number() != 0;
   holder.terms.at_most = row.time();
+  holder.value_revision = Revision(row.number());
   return holder;
 }
 

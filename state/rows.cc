@@ -45,7 +45,8 @@ TableDescription lock_holders_table() {
                        {"at_least_ms", kInteger, level::kLockNesting},
                        {"keep_ms", kInteger, level::kDeferredRuns},
                        {"defers_run", kInteger, level::kDeferredRuns},
-                       {"at_most_ms", kInteger, level::kMaximumHold}});
+                       {"at_most_ms", kInteger, level::kMaximumHold},
+                       {"value_revision", kInteger, level::kValueRevisions}});
 }
 
 TableDescription lock_waiters_table() {

@@ -82,8 +82,15 @@ struct ReleaseMethod : Translation<&Locks::Client::releaseRequest, state::Releas
 };
 
 struct ProclaimMethod : Translation<&Locks::Client::proclaimRequest, state::Proclaim> {
-  static Request read(Params::Reader params) { return read_proclamation<Request>(params); }
-  static void write(const Request& proclaim, Params::Builder params) { write_proclamation(proclaim, params); }
+  static Request read(Params::Reader params) {
+    auto proclaim = read_proclamation<Request>(params);
+    proclaim.value_revision = Revision(params.getValueRevision());
+    return proclaim;
+  }
+  static void write(const Request& proclaim, Params::Builder params) {
+    write_proclamation(proclaim, params);
+    params.setValueRevision(proclaim.value_revision.value());
+  }
 };
 
 struct AskToResignMethod : Translation<&Locks::Client::askToResignRequest, state::AskToResign> {
@@ -153,6 +160,7 @@ void write_lock(const LockDetails& lock, Locks::Lock::Builder out) {
     holders[i].setHeldMs(count_of(holder.since));
     holders[i].setAtLeastMs(count_of(holder.at_least));
     holders[i].setAskedToResign(holder.is_asked_to_resign);
+    holders[i].setValueRevision(holder.value_revision.value());
     if (!holder.successor.empty()) holders[i].setSuccessor(as_text(holder.successor));
     write_eviction(holder.eviction, holders[i]);
   }
@@ -181,6 +189,7 @@ std::vector<LockDetails> read_locks(capnp::List<Locks::Lock>::Reader list) {
       auto& claim =
           lock.holders.emplace_back(read_claim(holder, Token(holder.getToken()), holder.getHeldMs()));
       claim.is_asked_to_resign = holder.getAskedToResign();
+      claim.value_revision = Revision(holder.getValueRevision());
       claim.successor = string_of(holder.getSuccessor());
       claim.eviction = read_eviction(holder);
       claim.at_least = time_of(holder.getAtLeastMs());

@@ -79,7 +79,8 @@ class LockLister {
         if (!fits(wire_bytes(holder), kHolders, token.value())) break;
         details.holders.push_back({token, holder.lease, holder.mode, holder.owner, age(holder),
                                    holder.terms.value, holder.is_asked_to_resign, holder.successor,
-                                   holder.eviction, lock::minimum_hold_left(holder, now_, wall_)});
+                                   holder.eviction, lock::minimum_hold_left(holder, now_, wall_),
+                                   holder.value_revision});
       }
     }
     const auto& waiters = lock.queue.waiters();

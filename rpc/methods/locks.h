@@ -91,6 +91,7 @@ struct LockDetails {
     std::string successor = {};
     lock::Eviction eviction = {};
     milliseconds at_least{0};  ///< what is left of its minimum hold time
+    Revision value_revision = {};
   };
 
   std::string lock;

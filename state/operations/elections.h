@@ -13,11 +13,14 @@ struct Proclaim {
   std::string lock;
   Token token;
   std::string value;
+  Revision value_revision = {};  ///< of a proclamation that a restore has undone; zero: the value is new
 };
 
 template <>
 struct OperationTraits<Proclaim> {
-  static std::uint16_t level_of(const Proclaim&) { return level::kLockModes; }
+  static std::uint16_t level_of(const Proclaim& proclaim) {
+    return proclaim.value_revision ? level::kValueRevisions : level::kLockModes;
+  }
 
   static Result<void> validate(const Proclaim& proclaim) {
     return all_of(check_name("the election's name", proclaim.lock),
@@ -27,15 +30,30 @@ struct OperationTraits<Proclaim> {
     uses.names(How::kWrite, What::kLocks, proclaim.lock);
   }
 
-  static void encode(const Proclaim& proclaim, auto to) { write_proclamation(proclaim, to.initProclaim()); }
-  static bool is_in(auto from) { return from.isProclaim(); }
+  static void encode(const Proclaim& proclaim, auto to) {
+    if (!proclaim.value_revision) return write_proclamation(proclaim, to.initProclaim());
+    auto again = to.initProclaimAgain();
+    write_proclamation(proclaim, again.initProclamation());
+    again.setValueRevision(proclaim.value_revision.value());
+  }
+  static bool is_in(auto from) { return from.isProclaim() || from.isProclaimAgain(); }
   static Result<Proclaim> decode(auto from, const Blob&) {
-    return read_proclamation<Proclaim>(from.getProclaim());
+    if (from.isProclaim()) return read_proclamation<Proclaim>(from.getProclaim());
+    auto proclaim = read_proclamation<Proclaim>(from.getProclaimAgain().getProclamation());
+    proclaim.value_revision = Revision(from.getProclaimAgain().getValueRevision());
+    return proclaim;
   }
 
   static Reply apply(const Proclaim& proclaim, Tables& tables) {
+    Revision revision = proclaim.value_revision;
+    if (revision > tables.revision) {
+      return fail(Errc::kFutureRevision, "the value's revision is above the cluster's revision " +
+                                             std::to_string(tables.revision.value()) +
+                                             "; omit it to proclaim a new value");
+    }
+    if (!revision && tables.feature_level >= level::kValueRevisions) revision = tables.at();
     auto done = tables.locks.proclaim(proclaim.lock, proclaim.token, proclaim.value, tables.moment(),
-                                      tables.lock_changes);
+                                      tables.lock_changes, revision);
     if (!done) return fail(std::move(done).error());
     return Done{tables.left_at()};
   }

@@ -106,7 +106,7 @@ std::vector<Request> sample_requests() {
       ShowLocks{"l"},
       CheckLock{"l", Token(13)},
       InspectLocks{"l", true, true, true, 77, milliseconds(500)},
-      state::Proclaim{"l", Token(13), "value"},
+      state::Proclaim{"l", Token(13), "value", Revision(5)},
       state::AskToResign{"l", Token(13), "next"},
       lock::Unlock{"l", Token(13), true, {"me", "why"}},
       DowngradeLock{{"l", LeaseId(3), Token(13)}},

@@ -179,6 +179,35 @@ TEST_CASE_METHOD(WithModes, "deferred runs and the maximum hold time wait for th
   for (const Operation& operation : operations) CHECK(apply(operation).reply);
 }
 
+TEST_CASE_METHOD(WithModes, "a repeated proclamation replaces only an older value") {
+  apply(wish_for("e", grant(), Mode::kCandidate));
+  const auto proclaim = [this](const char* value, Revision revision = {}) {
+    return apply(Proclaim{"e", Token(1), value, revision});
+  };
+  const auto leader = [this] { return *machine.locks().find_holder("e", Token(1)); };
+  REQUIRE(proclaim("saved").reply);
+  CHECK(leader().value_revision == Revision());
+  const Revision lost = revision_of(put("/a", "1"));
+  CHECK(code_of(proclaim("lost", lost)) == Errc::kNotEnabled);
+
+  apply(RaiseFeatureLevel{level::kValueRevisions});
+  CHECK(code_of(proclaim("lost", machine.revision().next())) == Errc::kFutureRevision);
+  REQUIRE(proclaim("lost", lost).reply);
+  CHECK(leader().terms.value == "lost");
+  CHECK(leader().value_revision == lost);
+
+  REQUIRE(proclaim("newer").reply);
+  REQUIRE(proclaim("lost", lost).reply);
+  CHECK(leader().terms.value == "newer");
+  CHECK(leader().value_revision == machine.revision());
+
+  CheckpointDisk disk;
+  take_checkpoint(machine, disk, 100, [] {});
+  Machine loaded;
+  disk.load_into(loaded);
+  CHECK(loaded.locks().find_holder("e", Token(1))->value_revision == machine.revision());
+}
+
 TEST_CASE("an invalid maximum hold time or deferred run is rejected with the reason") {
   const auto why = [](Mode mode, const lock::Terms& terms) {
     const Result<void> valid = validate(wish_for("a", LeaseId(1), mode, terms));
