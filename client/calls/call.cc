@@ -279,7 +279,7 @@ void Call::decide(Got got) {
   const Decision decision = retry_.after(got.outcome, at);
   const bool no_good = decision.elsewhere && got.outcome.kind == Outcome::Kind::kError &&
                        got.outcome.code != Errc::kOverloaded && got.outcome.code != Errc::kNotCommitted &&
-                       caller_.channel_.has_choice();
+                       got.error->reason != Reason::kLocksPaused && caller_.channel_.has_choice();
   if (got.silent || no_good) {
     caller_.channel_.leave(*link_, got.error->message);
   }

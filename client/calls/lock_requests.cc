@@ -49,7 +49,8 @@ std::vector<client::LockInfo> read_locks(capnp::List<Locks::Lock>::Reader list) 
                               string_of(holder.getSuccessor()),
                               string_of(holder.getUnlockedBy()),
                               string_of(holder.getUnlockedWhy()),
-                              time_of(holder.getAtLeastMs())});
+                              time_of(holder.getAtLeastMs()),
+                              holder.getValueRevision()});
     }
     for (const auto waiter : lock.getQueue()) {
       info.queue.push_back({waiter.getPosition(),
@@ -231,6 +232,23 @@ kj::Promise<Result<std::uint64_t>> proclaim(Engine& engine, std::string name, To
                            request.setValue(as_text(value));
                            return request;
                          });
+}
+
+kj::Promise<Result<std::uint64_t>> proclaim_again(Engine& engine, std::string name, Token token,
+                                                  Proclamation lost) {
+  Request about{"proclaim in election \"" + name + "\"", session::Repeat::kHarmless, engine.call_deadline()};
+  about.feature_level = kDeferredRunsLevel;
+  return engine.caller().call<std::uint64_t>(
+      std::move(about), [name = std::move(name), token, lost = std::move(lost)](const Attempt& attempt) {
+        auto request = attempt.link.locks().proclaimRequest();
+        attempt.fill(request.initCall());
+        request.setLock(as_text(name));
+        request.setToken(token.value());
+        request.setValue(as_text(lost.value));
+        request.setValueRevision(lost.revision);
+        return ask_for_outcome<std::uint64_t>(kj::mv(request),
+                                              [](schema::Done::Reader done) { return done.getRevision(); });
+      });
 }
 
 kj::Promise<Result<std::uint64_t>> ask_to_resign(Engine& engine, std::string name, Token token,

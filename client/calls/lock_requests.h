@@ -14,6 +14,12 @@
 /// What is asked of locks without claiming one. Thread: the I/O thread.
 namespace holdfast::sdk {
 
+/// A leader's value, and the revision at which it was proclaimed.
+struct Proclamation {
+  std::string value;
+  std::uint64_t revision = 0;
+};
+
 struct LockQuery {
   std::string name;  ///< empty: all
   client::InspectOptions options = {};
@@ -30,6 +36,9 @@ kj::Promise<Result<bool>> check_lock(Engine& engine, std::string name, Token tok
 
 // These return the revision.
 kj::Promise<Result<std::uint64_t>> proclaim(Engine& engine, std::string name, Token token, std::string value);
+/// Has no effect if the cluster has a newer value.
+kj::Promise<Result<std::uint64_t>> proclaim_again(Engine& engine, std::string name, Token token,
+                                                  Proclamation lost);
 kj::Promise<Result<std::uint64_t>> ask_to_resign(Engine& engine, std::string name, Token token,
                                                  std::string successor);
 kj::Promise<Result<std::uint64_t>> unlock(Engine& engine, std::string name, client::UnlockOptions options);

@@ -244,10 +244,12 @@ LeaseId Lock::Impl::expose_lease() {
 }
 
 Lock::Impl::Start<void> Lock::Impl::prepare_proclaim(std::string value) const {
-  return [name = held_.name, token = held_.token(), value = std::move(value)](sdk::Engine& engine) {
+  return [name = held_.name, number = held_.number, token = held_.token(),
+          value = std::move(value)](sdk::Engine& engine) {
     return sdk::proclaim(engine, name, token, value)
-        .then([](holdfast::Result<std::uint64_t> revision) -> holdfast::Result<void> {
+        .then([&engine, number, value](holdfast::Result<std::uint64_t> revision) -> holdfast::Result<void> {
           if (!revision) return fail(std::move(revision.error()));
+          if (auto* claim = engine.find<sdk::LockClaim>(number)) claim->proclaimed({value, *revision});
           return {};
         });
   };

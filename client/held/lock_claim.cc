@@ -22,12 +22,6 @@ constexpr milliseconds kMaximumHoldSkew{1000};
 /// A leader that may not read its lock may get that right.
 constexpr milliseconds kAfterRefusedLook{5000};
 
-bool is_asked_to_resign(const client::LockReport& report, Token token) {
-  if (report.locks.empty() || report.locks.front().holders.empty()) return false;
-  const client::LockHolder& leader = report.locks.front().holders.front();
-  return leader.token == token.value() && leader.asked_to_resign;
-}
-
 }  // namespace
 
 LockClaim::LockClaim(Engine& engine, std::uint64_t number, LockWish wish)
@@ -45,9 +39,7 @@ Result<HeldLock> LockClaim::start_holding() {
   claim.lease = lease_state_->lease();
   engine_.held_locks().add(number_, std::move(claim));
   guards_.emplace(number_, Guard{options_.on_lost, options_.shared});
-  if (wish_.value && (wish_.on_asked_to_resign || wish_.interrupt)) {
-    listening_ = listen_for_resignation(0).eagerlyEvaluate(nullptr);
-  }
+  if (wish_.value) listening_ = watch_election(0).eagerlyEvaluate(nullptr);
   if (options_.at_most > milliseconds(0)) {
     hold_ends_at_ = now() + options_.at_most;
     limiting_hold_ = engine_.loop()
@@ -93,21 +85,37 @@ Result<HeldLock> LockClaim::enter_again(std::uint64_t guard, const LockWish& wis
   return entered;
 }
 
-kj::Promise<void> LockClaim::listen_for_resignation(std::uint64_t seen) {
+kj::Promise<void> LockClaim::watch_election(std::uint64_t seen) {
   return await_locks(engine_, {name_, {.holders_only = true}}, seen)
-      .then([this](const Result<client::LockReport>& report) -> kj::Promise<void> {
-        if (!report) {
-          return engine_.loop().timer().afterDelay(delay(kAfterRefusedLook)).then([this]() {
-            return listen_for_resignation(0);
+      .then([this](const Result<client::LockReport>& report) {
+        kj::Promise<bool> checked = report ? check_election(*report) : kj::Promise<bool>(false);
+        return checked.then([this, digest = report ? report->digest : 0](bool is_done) -> kj::Promise<void> {
+          if (is_done) return watch_election(digest);
+          return engine_.loop().timer().afterDelay(delay(kAfterRefusedLook)).then([this] {
+            return watch_election(0);
           });
-        }
-        if (!is_asked_to_resign(*report, claim_.token())) {
-          return listen_for_resignation(report->digest);
-        }
-        if (wish_.interrupt) wish_.interrupt();
-        if (wish_.on_asked_to_resign) engine_.notify(wish_.on_asked_to_resign);
-        return kj::READY_NOW;
+        });
       });
+}
+
+kj::Promise<bool> LockClaim::check_election(const client::LockReport& report) {
+  if (report.locks.empty() || report.locks.front().holders.empty()) return true;
+  const client::LockHolder& leader = report.locks.front().holders.front();
+  if (leader.token != claim_.token().value()) return true;
+  if (leader.asked_to_resign && !std::exchange(is_asked_to_resign_, true)) {
+    if (wish_.interrupt) wish_.interrupt();
+    if (wish_.on_asked_to_resign) engine_.notify(wish_.on_asked_to_resign);
+  }
+  proclaimed({leader.value, leader.value_revision});
+  if (leader.value == proclamation_.value) return true;
+  return proclaim_again(engine_, name_, claim_.token(), proclamation_)
+      .then([](const Result<std::uint64_t>& done) {
+        return done || !(is_unknown(done.error().code) || is_safe_to_retry(done.error().code));
+      });
+}
+
+void LockClaim::proclaimed(Proclamation proclamation) {
+  if (proclamation.revision >= proclamation_.revision) proclamation_ = std::move(proclamation);
 }
 
 void LockClaim::stop_holding() {

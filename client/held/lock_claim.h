@@ -13,6 +13,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "client/calls/lock_requests.h"
 #include "client/calls/requests.h"
 #include "client/held/lease_state.h"
 #include "client/held/lock_request.h"
@@ -76,6 +77,9 @@ class LockClaim final : public Task {
   /// The cluster has reported that `token` does not hold the lock.
   void token_rejected(Token token);
 
+  /// Remembers a leader's newest value, to proclaim it again after a restore.
+  void proclaimed(Proclamation proclamation);
+
   void close() override;
   void cancel_wait() override;
 
@@ -133,7 +137,9 @@ class LockClaim final : public Task {
   // From the grant on: lock_claim.cc.
 
   Held start_holding();
-  kj::Promise<void> listen_for_resignation(std::uint64_t seen);
+  kj::Promise<void> watch_election(std::uint64_t seen);
+  /// Acts on a request to resign and on a lost value. Returns: false if the report must be read again.
+  kj::Promise<bool> check_election(const client::LockReport& report);
   void stop_holding();
   bool is_shared() const { return options_.shared || claim_.downgrade() != Downgrade::kNone; }
   bool needs_downgrade() const;
@@ -173,6 +179,8 @@ class LockClaim final : public Task {
   std::unique_ptr<OuterHold> outer_;                ///< of a nested reader
   ReleaseOptions release_options_;                  ///< of the last guard
   client::EndReason end_reason_;
+  Proclamation proclamation_;
+  bool is_asked_to_resign_ = false;
   Instant hold_ends_at_ = kNever;  ///< by the maximum hold time
   bool has_warned_ = false;        ///< of its own holder
   bool is_closed_ = false;         ///< the release that close() started uses the claim until the engine ends

@@ -114,6 +114,8 @@ kj::Promise<Result<HeldLock>> LockClaim::end_after_grace() {
 }
 
 Error LockClaim::with_honest_outcome(Error error) const {
+  // A timeout would suggest that another client holds the lock.
+  if (error.reason == Reason::kLocksPaused) error.code = Errc::kUnavailable;
   const bool may_own_run = !options_.once.empty() && claim_.may_have_been_granted();
   if (!may_own_run || error.code == Errc::kCancelled) return error;
   return {Errc::kUnknown,
@@ -309,7 +311,7 @@ kj::Promise<Result<LockGrant>> LockClaim::after_failure(Link& link, Error error,
   const bool refused = error.code == Errc::kDiskFull && !trouble_;
   const bool again = !refused && may_pass(error.code);
   if (again) {
-    if (silent || engine_.calls().has_choice()) {
+    if (silent || (engine_.calls().has_choice() && error.reason != Reason::kLocksPaused)) {
       engine_.calls().leave(link, error.message);
     }
     if (!trouble_ || link.in_touch()) {

@@ -25,7 +25,8 @@ struct LockHolder {
   std::string successor = {};    ///< that it is asked to resign for; empty: the next
   std::string unlocked_by = {};  ///< the operator; it holds the lock until its lease has run out
   std::string unlocked_why = {};
-  milliseconds at_least{0};  ///< the remaining part of its minimum hold time
+  milliseconds at_least{0};          ///< the remaining part of its minimum hold time
+  std::uint64_t value_revision = 0;  ///< of a leader's last proclamation; 0 if there is none
 };
 struct LockWaiter {
   std::uint64_t position = 0;
