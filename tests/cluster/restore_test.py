@@ -50,7 +50,7 @@ class Restored(Changing):
         self.backup = backup
 
     def server_words(self, name):
-        more = ["--restore", str(self.backup)] if name in self.founders else []
+        more = ["--restore", str(self.backup), "--restore-lock-pause", "0"] if name in self.founders else []
         return super().server_words(name) + more
 
 
