@@ -35,7 +35,7 @@ class MemoryExhaustion(PoolCase):
     def test_clients_arrive_at_a_full_state(self):
         put(self.cluster, "big", 1_000_000)
         memory_test.fill(self.cluster, 110_000, 8)
-        self.open_watchers(WATCHERS // 2)
+        self.open_watchers(WATCHERS // 4)
         self.fill_watches()
         self.open_watchers()
         self.assertLess(self.metric("client_connection_limit"), WATCHERS)
