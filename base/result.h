@@ -77,6 +77,7 @@ enum class Reason : std::uint8_t {
   kAlreadyReleased,  ///< with kNotHolder: a release has ended the hold of this token
   kQuotaExceeded,    ///< with kDiskFull: a named quota rejected the write
   kRuleViolated,     ///< with kInvalidArgument: a rule of the keys rejected the write
+  kLocksPaused,      ///< with kUnavailable or kWaitTimedOut: a restored cluster grants no locks yet
 };
 
 struct Error {

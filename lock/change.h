@@ -119,6 +119,7 @@ struct Change {
   bool has_failed = false;  ///< kReleased: the holder has reported a failure
   bool is_election = false;
   bool is_overdue = false;  ///< kUnlocked: the maximum hold time has ended
+  bool is_paused = false;   ///< if `ends_wait`: no lock could be granted, see LockTable::pause()
   UserId user = {};         ///< if `ends_wait`: Waiter::user
   friend bool operator==(const Change&, const Change&) = default;
 };

@@ -108,7 +108,8 @@ Result<Acquired> LockTable::acquire(const Acquire& acquire, Ticket ticket, const
   }
   if (const Holder* const outer = find_outer_hold(*this, acquire))
     return Acquired{outer->token, 0, outer->lease};
-  bool must_wait = false;
+  bool must_wait = paused_until_ && !HOLDFAST_SEEDED_BUG(free_lock_is_granted_during_the_pause);
+  if (must_wait && !acquire.queue) return paused(acquire.lock, *paused_until_ - moment.now);
   for (const std::string& name : names) {
     const Lock* const lock = find(name);
     if (lock == nullptr) continue;
@@ -148,7 +149,7 @@ Result<Acquired> LockTable::repeat(const Acquire& acquire, const Moment& moment,
     return fail(already_run(acquire.lock, acquire.terms.once, run->owner));
   if (const Holder* const outer = find_outer_hold(*this, acquire))
     return Acquired{outer->token, 0, outer->lease};
-  return finished(acquire);
+  return finished(acquire, paused_until_.has_value());
 }
 
 /// Only a new nested waiter can close a cycle of waits. Any nested waiter in the cycle may be the one that
@@ -171,6 +172,8 @@ Result<Acquired> LockTable::acquire_again(const Acquire& acquire, const Names& n
     if (is_other_owner(holder.owner, acquire, moment)) return other_owner(acquire, holder.owner);
     if (acquire.attempt < holder.attempt) return outdated(acquire);
     if (!has_terms_of(holder, acquire)) return other_terms(acquire);
+    // The old cluster may have ended this hold before its client received the token.
+    if (paused_until_) return paused(acquire.lock, *paused_until_ - moment.now);
     if (acquire.attempt > holder.attempt) {
       // Nobody can see this change: it decides only which cancel will fit.
       for (const std::string& name : names)
@@ -250,7 +253,7 @@ Result<void> LockTable::release(std::string_view name, Token token, const Moment
                                  ? lock->find_candidate(successor.empty() ? holder->successor : successor)
                                  : nullptr;
   Names freed = end_hold(name, token, Ending::kReleased, moment, changes);
-  if (next != nullptr && moment.is_live(next->lease)) {
+  if (next != nullptr && !paused_until_ && moment.is_live(next->lease)) {
     const std::string elected(name);
     grant(elected, take_from_queue(elected, next->ticket), next_token(changes), moment, changes);
   }
@@ -280,6 +283,24 @@ std::size_t LockTable::end_lease(LeaseId lease, std::size_t most, const Moment& 
     ++count;
   }
   return count;
+}
+
+void LockTable::resume_if_due(const Moment& moment, std::vector<Change>& changes) {
+  if (!paused_until_ || *paused_until_ > moment.now) return;
+  paused_until_.reset();
+  Names awaited;
+  for (const auto& [name, lock] : locks_) {
+    if (!lock.queue.empty()) awaited.push_back(name);
+  }
+  advance(std::move(awaited), moment, changes);
+}
+
+/// A listed holder does not make the lock busy, because the holder may have released it after the backup.
+Result<void> LockTable::check_during_pause(const Acquire& acquire, ClusterTime now) const {
+  if (acquire.queue || runs_.find(acquire.lock, acquire.terms.once, now) != nullptr ||
+      find_outer_hold(*this, acquire) != nullptr)
+    return {};
+  return paused(acquire.lock, paused_until_.value_or(now) - now);
 }
 
 /// A claim on several locks that leaves one queue leaves the others too, so the list grows.
@@ -321,6 +342,7 @@ LockTable::Names LockTable::serve(const std::string& name, const Lock& lock, Tic
       std::tie(changes[i].by, changes[i].text) = std::tie(run->owner, once);
     return left;
   }
+  if (paused_until_ && !HOLDFAST_SEEDED_BUG(waiter_is_granted_during_the_pause)) return {};
   if (!lock.admits(waiter.mode, waiter.terms.permits)) return {};
   if (!moment.is_live(waiter.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease)) {
     return end_wait(name, ticket, ChangeType::kLeaseEnded, moment, changes);
@@ -396,8 +418,10 @@ LockTable::Names LockTable::end_hold(std::string_view of, Token token, Ending en
 LockTable::Names LockTable::end_wait(std::string_view of, Ticket ticket, ChangeType why, const Moment& moment,
                                      std::vector<Change>& changes) {
   Names names = locks_of(of, {false, ticket});
-  for (const std::string& name : names)
+  for (const std::string& name : names) {
     changes.push_back(change_of_waiter(why, name, take_from_queue(name, ticket), moment));
+    changes.back().is_paused = paused_until_.has_value();
+  }
   return names;
 }
 

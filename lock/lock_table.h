@@ -56,7 +56,8 @@ class LockTable {
   ///   - an older attempt: kCancelled. A try while the lease waits: kLockHeld. Nothing changes.
   /// Requires: the lease is live; `ticket` is new and above all others.
   /// Errors: kLockHeld (a try, or its run was made; says by whom), kCancelled, kInvalidArgument (permits
-  /// are mixed with other modes, or the lease has a claim on the lock with other terms or another owner).
+  /// are mixed with other modes, or the lease has a claim on the lock with other terms or another owner),
+  /// kUnavailable (during a pause, the request cannot queue).
   Result<Acquired> acquire(const Acquire& acquire, Ticket ticket, const Moment& moment,
                            std::vector<Change>& changes);
   /// For a request that was applied before. Like acquire(), but never creates a claim.
@@ -80,11 +81,21 @@ class LockTable {
   /// leases that a grant passes over on the way are removed too and not counted: each is passed once.
   std::size_t end_lease(LeaseId lease, std::size_t most, const Moment& moment, std::vector<Change>& changes);
 
+  // The pause after a restore, during which any lock may have a holder that the table does not list.
+
+  /// Requests queue, but nothing is granted until resume_if_due() is called at or after `until`.
+  void pause(ClusterTime until) { paused_until_ = until; }
+  void resume_if_due(const Moment& moment, std::vector<Change>& changes);
+  const std::optional<ClusterTime>& paused_until() const { return paused_until_; }
+  /// Errors: kUnavailable for a try whose result cannot be known. Requires: grants are paused.
+  Result<void> check_during_pause(const Acquire& acquire, ClusterTime now) const;
+
   // What is done to holders: lock_table_holders.cc.
 
   /// Changes the value of a leader. Errors: kNotHolder; kInvalidArgument (the holder is no candidate).
+  /// With a `revision`, a value of that or a later revision is kept.
   Result<void> proclaim(std::string_view lock, Token token, const std::string& value, const Moment& moment,
-                        std::vector<Change>& changes);
+                        std::vector<Change>& changes, Revision revision = {});
   /// Notes it for the leader to see; it leads until it releases. `token`: zero: any leader.
   /// Errors: as proclaim(); kInvalidArgument also if `successor` is not empty and no such candidate waits.
   Result<void> ask_to_resign(std::string_view lock, Token token, const std::string& successor,
@@ -119,7 +130,7 @@ class LockTable {
   const ClaimGroups& groups() const { return groups_; }
   /// The lease holds a lock that an operator has unlocked.
   bool is_evicted(LeaseId lease) const;
-  /// The earliest deadline of any waiter, delay or hold time.
+  /// The earliest deadline of any waiter, delay, hold time or pause.
   std::optional<ClusterTime> next_deadline() const;
   /// The earliest end of a former holder's minimum hold time by the wall clock.
   std::optional<WallTime> next_wall_deadline() const;
@@ -198,6 +209,7 @@ class LockTable {
 
   Table locks_;
   Token last_token_;
+  std::optional<ClusterTime> paused_until_;
   Runs runs_;
   PastHolders past_;
   ChangedRows<std::pair<Token, std::string>, Holder> holder_changes_;  // numbers compare faster than names

@@ -47,8 +47,8 @@ bool LockTable::is_evicted(LeaseId lease) const {
 }
 
 std::optional<ClusterTime> LockTable::next_deadline() const {
-  if (deadlines_.empty()) return std::nullopt;
-  return std::get<0>(*deadlines_.begin());
+  if (deadlines_.empty()) return paused_until_;
+  return std::min(std::get<0>(*deadlines_.begin()), paused_until_.value_or(ClusterTime::max()));
 }
 
 std::optional<WallTime> LockTable::next_wall_deadline() const {

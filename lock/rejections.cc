@@ -1,5 +1,10 @@
 #include "lock/rejections.h"
 
+#include <algorithm>
+#include <chrono>
+
+#include "base/text.h"
+
 namespace holdfast::lock {
 
 tl::unexpected<Error> busy(const std::string& name, const Lock& lock) {
@@ -44,12 +49,14 @@ tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& own
                                           "\" cannot use it; grant a separate lease for each acquire");
 }
 
-tl::unexpected<Error> finished(const Acquire& acquire) {
+tl::unexpected<Error> finished(const Acquire& acquire, bool is_paused) {
   if (!acquire.queue)
     return fail(Errc::kLockHeld, "lock \"" + acquire.lock + "\" was busy, or this request has already ended");
   // A new lease would leave the client in doubt about its run, which is known to be unused.
-  if (acquire.wait && !acquire.terms.once.empty())
+  if (acquire.wait && !acquire.terms.once.empty()) {
+    if (is_paused) return timed_out_in_pause(acquire.lock);
     return fail(Errc::kWaitTimedOut, "the wait for lock \"" + acquire.lock + "\" has ended without a grant");
+  }
   return fail(Errc::kLeaseNotFound, "the lease's request for lock \"" + acquire.lock +
                                         "\" has ended; request the lock again with a new lease");
 }
@@ -57,6 +64,29 @@ tl::unexpected<Error> finished(const Acquire& acquire) {
 tl::unexpected<Error> outdated(const Acquire& acquire) {
   return fail(Errc::kCancelled, "attempt " + std::to_string(acquire.attempt) + " to acquire lock \"" +
                                     acquire.lock + "\" was replaced by a newer attempt with the same lease");
+}
+
+tl::unexpected<Error> paused(const std::string& name, milliseconds left) {
+  return fail({Errc::kUnavailable,
+               "lock \"" + name + "\" cannot be granted yet: " + describe_pause(left) +
+                   "; try again, or wait for the lock",
+               {},
+               Reason::kLocksPaused});
+}
+
+tl::unexpected<Error> timed_out_in_pause(const std::string& name) {
+  return fail({Errc::kWaitTimedOut,
+               "timed out waiting for lock \"" + name +
+                   "\", which may be free: after a restore, the cluster grants no locks for a while; "
+                   "holdfast status shows the remaining time",
+               {},
+               Reason::kLocksPaused});
+}
+
+std::string describe_pause(milliseconds left) {
+  const auto rounded = std::chrono::ceil<std::chrono::seconds>(std::max(left, milliseconds(1)));
+  return "after a restore, the cluster grants no locks for another " + duration_text(rounded) +
+         ", so that earlier holders can stop";
 }
 
 }  // namespace holdfast::lock

@@ -18,6 +18,11 @@ tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& own
 tl::unexpected<Error> outdated(const Acquire& acquire);
 /// For the repetition of a request that was rejected, or whose claim has ended. The cause is not stored, so a
 /// waiter gets the error that makes every client start again if it has time left.
-tl::unexpected<Error> finished(const Acquire& acquire);
+tl::unexpected<Error> finished(const Acquire& acquire, bool is_paused);
+/// For a request that cannot queue during the pause after a restore.
+tl::unexpected<Error> paused(const std::string& name, milliseconds left);
+tl::unexpected<Error> timed_out_in_pause(const std::string& name);
+/// Explains the pause to people, with the remaining time in whole seconds.
+std::string describe_pause(milliseconds left);
 
 }  // namespace holdfast::lock

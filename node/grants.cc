@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "lock/rejections.h"
+
 namespace holdfast::node {
 
 namespace {
@@ -19,6 +21,7 @@ Result<Grant> outcome_of_wait(const lock::Change& change) {
     case lock::ChangeType::kGranted:
       return Grant{change.token, change.revision};
     case lock::ChangeType::kWaitTimedOut:
+      if (change.is_paused) return lock::timed_out_in_pause(change.lock);
       return fail(Errc::kWaitTimedOut, "timed out waiting for lock '" + change.lock + "'");
     case lock::ChangeType::kLeaseEnded:
       return fail(Errc::kLeaseNotFound,

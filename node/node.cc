@@ -64,6 +64,13 @@ const state::Machine& Node::machine() const { return *impl_->machine_; }
 ClusterTime Node::cluster_time() const { return impl_->cluster_time(impl_->now()); }
 WallTime Node::wall_time() const { return impl_->wall_clock_.at(impl_->ports_.loop.recent()); }
 
+std::optional<milliseconds> Node::lock_pause_left() const {
+  if (impl_->lock_pause_.delays_service())
+    return std::chrono::ceil<milliseconds>(impl_->lock_pause_.due() - impl_->now());
+  const auto until = machine().locks().paused_until();
+  return until && is_leader() ? std::optional(*until - cluster_time()) : std::nullopt;
+}
+
 raft::Status Node::status() const { return impl_->driver_.status(); }
 const raft::Membership& Node::membership() const { return impl_->driver_.membership(); }
 bool Node::is_membership_settled() const {

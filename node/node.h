@@ -125,6 +125,8 @@ class Node {
   PastReads& past_reads();
   /// Cluster time as of now: what held_ms and waiting_ms count in.
   ClusterTime cluster_time() const;
+  /// For how much longer a restored cluster grants no locks. Only the leader knows.
+  std::optional<milliseconds> lock_pause_left() const;
   WallTime wall_time() const;  ///< see WallClock
   /// How far this member's clock is ahead of the other members' clocks.
   milliseconds clock_skew() const;

@@ -170,6 +170,7 @@ void Node::Impl::on_alarm() {
   reporter_.report_quorum(contact_.freshness(now()).leaderless, options_.raft.election_timeout);
   if (shutdown_.due() <= now()) shutdown_.finish();
   if (founding_wait_.expire(now())) serve_reads();
+  if (lock_pause_.due() <= now()) start_leading();
   settle();
 }
 
@@ -219,6 +220,7 @@ void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, ra
   sender_.connected(now(), member);
   repair_.member_connected(member, feature_level);
   wall_clock_.peer_connected(member, feature_level, now());
+  if (lock_pause_.delays_service()) start_leading();
   notify_leader_waiters();
   settle();
 }
@@ -417,8 +419,10 @@ void Node::Impl::role_changed(const raft::RoleChanged& change) {
 }
 
 void Node::Impl::start_leading() {
+  const auto pause = lock_pause_.decide(now(), duties_.all_support(state::level::kLockPause));
+  if (!pause) return;
   is_serving_leader_ = true;
-  first_commands_.start_leading();
+  first_commands_.start_leading(*pause);
   cluster_clock_.start(machine_->time(), now());
   lease_clock_.start(machine_->leases(), now());
   for (LeaseId lease : proposals_.waiting_ends()) lease_clock_.end_proposed(lease);
@@ -436,6 +440,7 @@ void Node::Impl::start_leading() {
 void Node::Impl::stop_leading() {
   is_serving_leader_ = false;
   founding_wait_.stop_leading();
+  lock_pause_.stop_leading();
   first_commands_.stop_leading();
   lease_clock_.stop();
   duties_.stop_leading();
@@ -497,7 +502,7 @@ void Node::Impl::settle() {
                         shutdown_.has_begun() || halted_
                             ? kNever
                             : std::min({checkpointer_.due(), repair_.due(), snapshot_space_.due()}),
-                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
+                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : lock_pause_.due(),
                         retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);
   }

@@ -11,6 +11,7 @@
 #include "node/driver.h"
 #include "node/leader/first_commands.h"
 #include "node/leader/leader_duties.h"
+#include "node/leader/lock_pause.h"
 #include "node/leader/rule_guard.h"
 #include "node/leader/timeline_duty.h"
 #include "node/leader/user_setup.h"
@@ -166,6 +167,7 @@ class Node::Impl final : public DriverListener {
   LeaderDuties duties_;
   TimelineDuty timeline_{options_.name, *machine_, counters_, ports_.logging};
   FoundingWait founding_wait_{duties_};
+  LockPause lock_pause_{options_, *machine_, ports_.logging};
   PastReads past_reads_{*machine_, ports_.checkpoint_store, ports_.loop};
   WatchHub watches_{*machine_, ports_.checkpoint_store, ports_.loop, options_.bounds, &past_reads_.index()};
   ChangeTracker changes_{*machine_};

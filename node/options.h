@@ -51,6 +51,9 @@ struct Options {
   std::size_t history_memory_bytes = 4 << 20;
   HistoryLimits history;
   milliseconds last_known_age{0};  ///< how long a lost instance can be a last known instance; zero: no limit
+  /// The limits of the time for which a restored cluster grants no locks: see node/leader/lock_pause.h.
+  milliseconds min_lock_pause{0};
+  milliseconds max_lock_pause{0};
   /// Unix time: for people, and so that the numbers of a restored cluster are above those of every earlier
   /// one that was founded with the same backup. It may be wrong, and may jump. None: zero.
   std::function<WallTime()> wall_clock;

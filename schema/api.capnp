@@ -23,6 +23,7 @@ struct Error {
   # `lease_not_found` if the missing lease is the request's session. `already_released` comes with `not_holder` if a release
   # without a session names a token that was released recently. `quota_exceeded` comes with `disk_full` if a named quota
   # rejected the write. `rule_violated` comes with `invalid_argument` if a rule of the keys rejected the write.
+  # `locks_paused` comes with `unavailable` or `wait_timed_out` if a restored cluster grants no locks yet.
 }
 
 struct Outcome(T) {
@@ -965,11 +966,13 @@ interface Locks {
   # - waitMs: The longest wait for a different digest in milliseconds, limited to half of the request's timeout. 0 does not wait.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
 
-  proclaim @6 (call :Call, lock :Text, token :UInt64, value :Text) -> (outcome :Outcome(Done));
+  proclaim @6 (call :Call, lock :Text, token :UInt64, value :Text, valueRevision :UInt64) -> (outcome :Outcome(Done));
   # Changes the value of an election's leader.
   # - lock: Required. The name of the election.
   # - token: Required. The leader's fencing token.
   # - value: The new value, at most 4 KiB.
+  # - valueRevision: Repeats the proclamation of this revision, which a restore has undone. A newer value is kept, so the
+  #   request is idempotent. 0 proclaims a new value. Needs feature level 13.
 
   askToResign @7 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
   # Asks the leader of an election to resign. The leader finds the request in its holder's `askedToResign`, and leads until
@@ -1156,6 +1159,7 @@ interface Locks {
     unlockedBy @8 :Text;            # Who called `locks/unlock` for this holder, or "the maximum hold time". Otherwise empty.
     unlockedWhy @9 :Text;           # The reason that was given to `locks/unlock`.
     atLeastMs @10 :UInt64;          # The remaining minimum hold time in milliseconds.
+    valueRevision @11 :UInt64;      # The revision of a leader's last proclamation. 0 if it has made none at feature level 13.
   }
 
   struct Waiter {
@@ -1854,7 +1858,7 @@ interface Events {
     memberAdded @15;                # A member was added.
     memberPromoted @16;             # A learner became a voter.
     memberRemoved @17;              # A member was removed.
-    clusterRestored @18;            # The cluster started from a backup.
+    clusterRestored @18;            # The cluster started from a backup. `detail` is the period whose changes are lost.
     keyPut @19;                     # A key was written.
     keyDeleted @20;                 # A key was deleted.
     lockReleased @21;               # A holder released a lock because its work had failed.

@@ -77,6 +77,8 @@ struct Command {
     # From feature level 13 on.
     acquireWithLimits @66 :AcquireWithLimits;
     startRun @67 :StartRun;
+    beginRestoredWithPause @68 :BeginRestoredWithPause;   # also raises the cluster to that level
+    proclaimAgain :group { proclamation @69 :Proclaim; valueRevision @70 :UInt64; }
   }
   wallTimeMs @23 :UInt64;          # Unix time by the leader's clock, from feature level 5 on
   byClient @31 :Bool;              # from feature level 7 on: rights are checked. Not set in the members' own commands
@@ -85,6 +87,8 @@ struct Command {
 
 # An operation with the reason that its client gave. Only the union of `operation` is set.
 struct WithReason { kind @0 :UInt8; text @1 :Text; operation @2 :Command; }
+
+struct BeginRestoredWithPause { floor @0 :UInt64; lockPauseMs @1 :UInt64; lastChangeMs @2 :UInt64; }
 
 struct Author {
   user @0 :UInt64;

@@ -16,13 +16,14 @@ constexpr std::string_view name_of(Reason reason) {
   if (reason == Reason::kSessionExpired) return "session_expired";
   if (reason == Reason::kQuotaExceeded) return "quota_exceeded";
   if (reason == Reason::kRuleViolated) return "rule_violated";
+  if (reason == Reason::kLocksPaused) return "locks_paused";
   return reason == Reason::kAlreadyReleased ? "already_released" : "";
 }
 
 /// A reason from a later version reads as Reason::kNone.
 constexpr Reason reason_named(std::string_view name) {
-  for (const Reason reason :
-       {Reason::kSessionExpired, Reason::kAlreadyReleased, Reason::kQuotaExceeded, Reason::kRuleViolated}) {
+  for (const Reason reason : {Reason::kSessionExpired, Reason::kAlreadyReleased, Reason::kQuotaExceeded,
+                              Reason::kRuleViolated, Reason::kLocksPaused}) {
     if (name == name_of(reason)) return reason;
   }
   return Reason::kNone;

@@ -211,6 +211,8 @@ Result<void> Server::make_node(const Restart& restart) {
   }
   node_options.history = options_.history;
   node_options.last_known_age = options_.last_known_age;
+  node_options.min_lock_pause = options_.restoring.min_lock_pause;
+  node_options.max_lock_pause = options_.restoring.max_lock_pause;
   node_options.checkpoint_interval = options_.checkpoint_interval;
   apply_memory_plan(memory_, node_options);
   node_options.wall_clock = unix_time;

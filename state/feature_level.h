@@ -58,7 +58,9 @@ constexpr std::uint16_t kAddressReuse = kLeaseOrder;
 constexpr std::uint16_t kReasons = kLeaseOrder;
 constexpr std::uint16_t kDeferredRuns = kDeferredRunsLevel;  ///< a holder that had to wait starts its run
 constexpr std::uint16_t kMaximumHold = kDeferredRuns;
-constexpr std::uint16_t kDeletedRanges = kDeferredRuns;  ///< a checkpoint merges compacted deletions
+constexpr std::uint16_t kValueRevisions = kDeferredRuns;  ///< a leader can repeat a lost proclamation
+constexpr std::uint16_t kDeletedRanges = kDeferredRuns;   ///< a checkpoint merges compacted deletions
+constexpr std::uint16_t kLockPause = kDeferredRuns;       ///< a restored cluster withholds grants for a while
 }  // namespace level
 
 /// The highest level that this version understands.

@@ -13,6 +13,15 @@
 
 namespace holdfast::state {
 
+namespace {
+
+/// Whether the command brings the cluster to the level that the command needs.
+bool raises_level(const Command& command, const Tables& tables) {
+  return tables.backup_made != 0 && std::holds_alternative<BeginRestored>(command.operation);
+}
+
+}  // namespace
+
 Reply Machine::Impl::run(Command& command) {
   const Stamp& stamp = command.stamp;
   Reply reply =
@@ -26,8 +35,9 @@ Reply Machine::Impl::run(Command& command) {
   if (registry.has_former() || !lost_key_locks.empty() || std::ranges::any_of(lock_changes, is_notable))
     record_changes(*this, command.operation);
   reason = nullptr;
-  // The command may have ended its own session.
-  if (stamp.session && leases.is_live(stamp.session)) sessions.remember(stamp, reply);
+  // The command may have ended its own session. A client retries a paused try with the same stamp.
+  if (stamp.session && leases.is_live(stamp.session) && (reply || reply.error().code != Errc::kUnavailable))
+    sessions.remember(stamp, reply);
   return reply;
 }
 
@@ -47,7 +57,8 @@ Applied Machine::apply(Index index, const Blob& bytes) {
   machine.wall_time = std::max(machine.wall_time, command->wall_time);
   machine.author = command->author ? command->author->user : UserId();
 
-  if (const auto allowed = check_level(decoded->level, machine.feature_level); !allowed) {
+  if (const auto allowed = check_level(decoded->level, machine.feature_level);
+      !allowed && !raises_level(*command, machine)) {
     applied.reply = fail(allowed.error());
   } else if (auto admitted = check_access(machine, *command);
              !admitted && !HOLDFAST_SEEDED_BUG(rights_not_checked_at_apply)) {

@@ -183,6 +183,12 @@ Machine::Impl::Meta Machine::Impl::meta() const {
     meta.insert({{"auth_mode", static_cast<std::uint64_t>(auth.mode())}, {"auth_revision", auth.revision()}});
   }
   if (feature_level >= level::kTimeline) meta.emplace("event_bytes", timeline.max_bytes());
+  if (feature_level >= level::kLockPause) {
+    meta.insert({{"lock_ttl_ms", count_of(lock_ttl.current)},
+                 {"lock_ttl_previous_ms", count_of(lock_ttl.previous)},
+                 {"lock_ttl_since_ms", count_of(lock_ttl.period_start)},
+                 {"locks_paused_until_ms", count_of(locks.paused_until().value_or(ClusterTime(0)))}});
+  }
   if (config.last_value_id() != 0) meta.emplace("last_value_id", config.last_value_id());
   if (wall_corrections.revision) {
     meta.insert({{"corrected_revision", wall_corrections.revision.value()},
@@ -463,6 +469,9 @@ Result<void> Machine::Impl::finish_loading(const ValueReader& read_value) {
   time = ClusterTime(static_cast<std::int64_t>(loaded_meta_["cluster_time_ms"]));
   digest = RollingDigest(loaded_meta_["digest"]);
   locks.load_last_token(Token(loaded_meta_["last_token"]));
+  lock_ttl = {time_of(loaded_meta_["lock_ttl_ms"]), time_of(loaded_meta_["lock_ttl_previous_ms"]),
+              time_of(loaded_meta_["lock_ttl_since_ms"])};
+  if (const std::uint64_t until = loaded_meta_["locks_paused_until_ms"]) locks.pause(time_of(until));
   history.start_at(revision.next());
   if (loaded_meta_.contains("event_bytes")) timeline.set_max_bytes(loaded_meta_["event_bytes"]);
   timeline.rebuild();

@@ -16,6 +16,7 @@ constexpr std::size_t kFew = 10'000;
 
 struct Counter {
   const Machine& machine;
+  ClusterTime now;
 
   std::size_t operator()(const config::Delete& remove) const { return keys(remove.range); }
   std::size_t operator()(const RevokeLease& revoke) const { return attached(revoke.lease); }
@@ -38,6 +39,10 @@ struct Counter {
     for (const KeyEdit& one : edit.edits) count += one.is_tree() ? keys(one.range()) : 0;
     return std::min(count, EditKeys::kMaxTreeKeys);
   }
+  /// The end of a lock pause can empty every queue.
+  std::size_t operator()(const TimeOutWaiters&) const {
+    return machine.locks().paused_until().value_or(ClusterTime::max()) <= now ? machine.locks().waiters() : 0;
+  }
   std::size_t operator()(const auto&) const { return 0; }
 
   std::size_t keys(const config::KeyRange& range) const {
@@ -53,7 +58,7 @@ struct Counter {
 bool may_remove_many(const Blob& command) {
   const auto found = read_message<schema::Command>(command, [](schema::Command::Reader from) -> Result<bool> {
     return from.isDelete() || from.isRevokeLease() || from.isEndLeases() || from.isTransaction() ||
-           from.isEditKeys() || from.isWithReason();
+           from.isEditKeys() || from.isWithReason() || from.isTimeOutWaiters();
   });
   return found && *found;
 }
@@ -65,7 +70,7 @@ std::size_t count_removals(const Blob& command, const Machine& machine) {
       machine.config().all().size() + machine.registry().all().size() + machine.locks().all().size();
   if (things < kFew || !may_remove_many(command)) return 0;
   const auto decoded = decode(command);
-  return decoded ? std::visit(Counter{machine}, decoded->operation) : 0;
+  return decoded ? std::visit(Counter{machine, decoded->time}, decoded->operation) : 0;
 }
 
 }  // namespace holdfast::state

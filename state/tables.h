@@ -24,6 +24,7 @@
 #include "state/feature_level.h"
 #include "state/history_marks.h"
 #include "state/quotas.h"
+#include "state/recent_maximum.h"
 #include "state/sessions.h"
 #include "state/timeline/timeline.h"
 #include "state/wall_corrections.h"
@@ -114,6 +115,7 @@ struct Tables {
   catalog::CatalogTable catalog;
   config::LockDelays lock_delays;
   lock::LockTable locks;
+  RecentMaximum lock_ttl;  ///< the TTL plus lock delay of lock requests, from level::kLockPause on
   auth::AuthTable auth;
   Sessions sessions;
   TrackedTable<std::string, Quota> quotas;  ///< changed only through state/quotas.h

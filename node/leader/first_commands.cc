@@ -42,7 +42,10 @@ void FirstCommands::add(ClusterTime now) {
     // The fraction counts too. Two restores at one revision would look like one history to a watch.
     const std::uint64_t time = count_of(wall_time());
     const std::uint64_t floor = (time / 1000 << kSecondBits) + (time % 1000 << kSecondBits) / 1000;
-    add(state::BeginRestored{floor}, now, restored_begun_);
+    const bool has_level =
+        lock_pause_ > milliseconds(0) || machine_.feature_level() >= state::level::kLockPause;
+    add(state::BeginRestored{floor, lock_pause_, has_level ? machine_.wall_time() : WallTime(0)}, now,
+        restored_begun_);
     if (!users_) return;
     std::vector<auth::Change> changes = changes_before_restore(*users_, machine_);
     for (; !changes.empty(); changes.pop_back())

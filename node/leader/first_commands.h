@@ -23,7 +23,11 @@ class FirstCommands {
   FirstCommands(const state::Machine& machine, Proposals& proposals, std::uint64_t seed,
                 std::function<WallTime()> wall_clock, std::optional<InitialUsers> users = {});
 
-  void start_leading() { epoch_begun_ = restored_begun_ = false; }
+  /// `lock_pause`: see state::BeginRestored.
+  void start_leading(milliseconds lock_pause = {}) {
+    epoch_begun_ = restored_begun_ = false;
+    lock_pause_ = lock_pause;
+  }
   void stop_leading() { needs_epoch_ = false; }
   /// This waits to be proposed.
   void queued(const state::Operation& operation);
@@ -47,6 +51,7 @@ class FirstCommands {
   // In this office:
   bool epoch_begun_ = false;
   bool restored_begun_ = false;
+  milliseconds lock_pause_{0};
 };
 
 /// Nothing was written to a new cluster, and its first revision is about to be set with its feature level:

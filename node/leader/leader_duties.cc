@@ -92,6 +92,13 @@ LeaderDuties::FirstRise LeaderDuties::first_rise() const {
   return rise;
 }
 
+bool LeaderDuties::all_support(std::uint16_t level) const {
+  return std::ranges::all_of(raft::all_members(members_()), [&](MemberId member) {
+    const auto reached = reached_.find(member);
+    return reached != reached_.end() && reached->second.feature_level >= level;
+  });
+}
+
 void LeaderDuties::run(Instant now) {
   if (!is_serving_leader_ || now < resume_at_) return;
   end_leases(now);
@@ -144,7 +151,7 @@ void LeaderDuties::time_out_waiters(Instant now) {
   if (!deadline || (*deadline > clock_.at(now) && wall_deadline_ > now)) return;
   std::vector<lock::OverdueWaiter> overdue = locks.overdue(clock_.at(now), kWaitersPerCommand, wall);
   not_before_ = now + milliseconds(1);
-  if (overdue.empty()) return;
+  if (overdue.empty() && locks.paused_until().value_or(ClusterTime::max()) > clock_.at(now)) return;
   time_out_under_way_ = true;
   propose(state::TimeOutWaiters{std::move(overdue)}, [this] { time_out_under_way_ = false; });
 }

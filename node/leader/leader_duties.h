@@ -91,6 +91,8 @@ class LeaderDuties {
     kUncertain,  ///< one of them has not
   };
   FirstRise first_rise() const;
+  /// Whether every member is connected and supports the level, even if the log has no announcements yet.
+  bool all_support(std::uint16_t level) const;
   /// What was proposed was refused: the same again at once would be refused again.
   void pause_until(Instant until) { resume_at_ = until; }
   /// All members stand still meanwhile. Renewals of leases that come then are heard, and confirmed by the

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/seeded_bug.h"
+#include "lock/rejections.h"
 #include "rpc/propose.h"
 
 namespace holdfast::rpc {
@@ -41,6 +42,7 @@ std::optional<Outcome> standing(const state::Machine& machine, const lock::Acqui
           machine.locks().runs().find(acquire.lock, acquire.terms.once, machine.time())) {
     return Outcome(fail(lock::already_run(acquire.lock, acquire.terms.once, run->owner)));
   }
+  if (acquire.wait && machine.locks().paused_until()) return Outcome(lock::timed_out_in_pause(acquire.lock));
   return Outcome(fail(acquire.wait ? Errc::kWaitTimedOut : Errc::kCancelled,
                       "the wait for lock \"" + acquire.lock + "\" timed out or was cancelled"));
 }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/version.h"
+#include "lock/rejections.h"
 #include "raft/quorum.h"
 #include "registry/catalog/catalog_table.h"
 #include "rpc/accounts/limit_warnings.h"
@@ -55,6 +56,8 @@ void add_fault_warnings(const MemberInfo& self, std::vector<node::Condition>& wa
                            (skew > milliseconds(0) ? " s ahead of" : " s behind") +
                            " the cluster's time, which it uses instead; check its time synchronization"});
   }
+  if (const auto left = self.node.lock_pause_left())
+    warnings.push_back({"locks_paused", lock::describe_pause(*left)});
 }
 
 /// The number of voters above a majority for which `counts` is true, on the worse side of a joint membership.

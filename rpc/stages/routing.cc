@@ -16,9 +16,10 @@ constexpr milliseconds kMaxRetryBackoff{10};
 // A live leader responds within the call's timeout. The margin covers the network.
 constexpr milliseconds kForwardingMargin{50};
 
-/// Retries would add to an overload, and a full disk needs an operator.
-constexpr bool is_worth_retrying(Errc code) {
-  return is_safe_to_retry(code) && code != Errc::kOverloaded && code != Errc::kDiskFull;
+/// Retries would add to an overload, a full disk needs an operator, and a lock pause outlasts most calls.
+bool is_worth_retrying(const Error& error) {
+  return is_safe_to_retry(error.code) && error.code != Errc::kOverloaded && error.code != Errc::kDiskFull &&
+         error.reason != Reason::kLocksPaused;
 }
 
 Error not_leader_error(const node::Node& node) {
@@ -125,7 +126,7 @@ Result<milliseconds> RoutingStage::plan_retry(const node::Node& node, Instant no
   may_have_acted_ |= was_sent && leader_left && route_.if_lost == IfLost::kRepeat;
   if (options.reach != Reach::kCluster) return fail(std::move(error));
 
-  const bool is_retryable = is_worth_retrying(error.code);
+  const bool is_retryable = is_worth_retrying(error);
   if (is_retryable && node.is_stopping()) return fail(stopping_error());
   if (is_retryable && remaining(now) > kMaxRetryBackoff)
     return std::exchange(backoff_, std::min(2 * backoff_, kMaxRetryBackoff));

@@ -6,15 +6,12 @@
 
 #include "rpc/etcd/api/mvcc.pb.h"
 #include "state/feature_level.h"
+#include "state/operations/begin_restored.h"
 #include "state/row_codec.h"
 
 namespace holdfast::server {
 
 namespace {
-
-// A snapshot has no timestamp, and the time of its file differs between the members. Zero would mean that the
-// state is not a backup's.
-constexpr std::uint64_t kUnknownBackupTime = 1;
 
 template <typename Key, typename Value>
 RowChange imported_row(std::size_t table, Key key, const Value& value) {
@@ -48,7 +45,7 @@ std::vector<std::pair<std::string, std::uint64_t>> imported_meta(const EtcdConte
   return {{"applied_index", kImportedIndex.value()},
           {"auth_mode", static_cast<std::uint64_t>(contents.auth.mode())},
           {"auth_revision", contents.auth.revision()},
-          {"backup_made", kUnknownBackupTime},
+          {"backup_made", state::kEtcdSnapshotTime},
           {"cluster_time_ms", 0},
           {"config_revision", revision},
           {"config_rows", contents.keys.size()},

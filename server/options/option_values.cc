@@ -14,6 +14,7 @@
 #include "server/options/cors_option.h"
 #include "server/options/discovery_options.h"
 #include "server/options/dns_options.h"
+#include "server/options/recovery_options.h"
 #include "server/options/security_options.h"
 #include "server/options/tls_options.h"
 
@@ -81,16 +82,6 @@ Applied apply_slow(const std::string& text, Options& options) {
   return apply_duration(text, milliseconds(1), options.slow);
 }
 
-Applied apply_count(const std::string& text, std::size_t& out) {
-  std::size_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number == 0) {
-    return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be a positive integer");
-  }
-  out = number;
-  return {};
-}
-
 /// "0" stands for no limit.
 Applied apply_history_age(const std::string& text, Options& options) {
   if (text == "0") return options.history.age = milliseconds(0), Applied();
@@ -130,32 +121,6 @@ Applied apply_max_memory(const std::string& text, Options& options) {
     return fail(Errc::kInvalidArgument,
                 "\"" + abbreviated(text) + "\" must be at least 16MiB, or 0 to disable the limit");
   options.max_memory = *size;
-  return {};
-}
-
-Applied apply_restore(const std::string& text, Options& options) {
-  if (text.empty()) return fail(Errc::kInvalidArgument, "the path of the backup file is empty");
-  options.restore = text;
-  return {};
-}
-
-Applied apply_min_revision(const std::string& text, Options& options) {
-  // SDKs for JavaScript keep revisions in doubles, which are exact up to 2^53.
-  constexpr std::size_t kMaxRevision = 8'000'000'000'000'000;
-  std::size_t revision = 0;
-  if (Applied applied = apply_count(text, revision); !applied) return applied;
-  if (revision > kMaxRevision)
-    return fail(Errc::kInvalidArgument,
-                text + " is too high; the maximum is " + std::to_string(kMaxRevision));
-  options.restoring.min_revision = revision;
-  return {};
-}
-
-Applied apply_force_new_cluster(const std::string& text, Options& options) {
-  if (apply_switch(text, options.force_new_cluster)) return {};
-  if (auto good = check_member_name(text); !good) return good;
-  options.force_new_cluster = true;
-  options.survivor = text;
   return {};
 }
 
@@ -375,45 +340,6 @@ std::vector<OptionValue> options_of_backups() {
   };
 }
 
-std::vector<OptionValue> options_of_recovery() {
-  return {
-      {"restore", "FILE",
-       "Bootstrap a new cluster from this backup or from a snapshot of etcd. Use the same file on every "
-       "member. Used only on the first start",
-       apply_restore},
-      {"restore-min-revision", "NUMBER",
-       "With --restore, start the revisions above this number, the highest revision that a client may "
-       "remember. Use the same value on every member",
-       apply_min_revision},
-      {"restore-other-members", "",
-       "With --restore and a snapshot of etcd, accept initial members that differ from the snapshot's "
-       "members",
-       [](const std::string& text, Options& options) {
-         return apply_switch(text, options.restoring.allows_other_members);
-       }},
-      {"restore-partial", "",
-       "With --restore and a snapshot of etcd, leave out what Holdfast cannot store. Without this option, "
-       "the "
-       "member lists those parts and exits",
-       [](const std::string& text, Options& options) {
-         return apply_switch(text, options.restoring.allows_losses);
-       }},
-      {"force-new-cluster", std::string(kOptionalName),
-       "Bootstrap a new cluster from the data of the named member, or of this member, after a majority of "
-       "the "
-       "members is permanently lost. Writes that only the lost members had are lost",
-       apply_force_new_cluster},
-      {"accept-older-copy", "",
-       "Let this member vote although its data directory was rolled back to an older copy, or the last write "
-       "to its log is damaged. This can erase "
-       "any write that it acknowledged after the copy was made, even if another member has that write. "
-       "Start all absent members first. Use it for one start, and only if there is still no quorum",
-       [](const std::string& text, Options& options) {
-         return apply_switch(text, options.accept_older_copy);
-       }},
-  };
-}
-
 std::vector<OptionValue> options_of_clients() {
   return {
       {"max-connections", "NUMBER",
@@ -550,6 +476,16 @@ Result<std::vector<ClusterMember>> parse_cluster(const std::string& text) {
     members.push_back(std::move(member));
   }
   return members;
+}
+
+Result<void> apply_count(const std::string& text, std::size_t& out) {
+  std::size_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size() || number == 0) {
+    return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" must be a positive integer");
+  }
+  out = number;
+  return {};
 }
 
 Result<void> check_together(const Options& options) {

@@ -38,6 +38,8 @@ std::string unknown_option(const std::string& typed, const std::string& dashes);
 
 /// Reads "true" or "false". Errors: kInvalidArgument.
 Result<void> apply_switch(const std::string& text, bool& out);
+/// Reads a positive integer. Errors: kInvalidArgument.
+Result<void> apply_count(const std::string& text, std::size_t& out);
 
 /// What no option can know by itself. Errors: kInvalidArgument.
 Result<void> check_together(const Options& options);

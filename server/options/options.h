@@ -104,6 +104,9 @@ struct RestoreOptions {
   std::uint64_t min_revision = 0;
   bool allows_other_members = false;  ///< than those in a snapshot of etcd
   bool allows_losses = false;         ///< of the parts of such a snapshot that Holdfast cannot store
+  // --restore-lock-pause sets both limits, which also apply to --force-new-cluster.
+  milliseconds min_lock_pause = std::chrono::seconds(10);  ///< the default TTL of a lock
+  milliseconds max_lock_pause = std::chrono::minutes(1);
 };
 
 /// docs/operating/users-and-audit.md

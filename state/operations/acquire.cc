@@ -118,19 +118,28 @@ Result<void> OperationTraits<lock::Acquire>::validate(const lock::Acquire& acqui
 }
 
 Reply OperationTraits<lock::Acquire>::apply(lock::Acquire& acquire, Tables& tables) {
-  if (!tables.leases.is_live(acquire.lease) && !HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease))
-    return no_lease(acquire.lease);
-  const lease::Order order = tables.leases.advance(acquire.lease, acquire.sequence);
-  if (order == lease::Order::kOutdated && !HOLDFAST_SEEDED_BUG(outdated_acquire_is_applied))
-    return outdated_request(acquire.lease, acquire.sequence);
-  if (order == lease::Order::kNew) {
-    if (auto done = cancel_older_claims(acquire.lease, tables); !done) return fail(std::move(done).error());
+  const lease::Lease* const own = tables.leases.find(acquire.lease);
+  if (own == nullptr || own->ending) {
+    if (!HOLDFAST_SEEDED_BUG(grant_without_looking_at_the_lease)) return no_lease(acquire.lease);
+  } else if (tables.feature_level >= level::kLockPause) {
+    tables.lock_ttl.add(lock::later(own->ttl, acquire.terms.delay), tables.time);
   }
   // Lease IDs are public, so naming another user's lease must give no advantage.
   std::erase_if(acquire.terms.inside, [&tables](LeaseId outer) {
     if (!tables.leases.is_live(outer)) return true;
     return tables.auth.mode() == auth::Mode::kOn && tables.leases.find(outer)->owner != tables.author;
   });
+  // The sequence number must stay unused, or the retry would be a repetition and find the lock busy.
+  if (tables.locks.paused_until() && !HOLDFAST_SEEDED_BUG(paused_try_uses_its_sequence)) {
+    if (auto known = tables.locks.check_during_pause(acquire, tables.time); !known)
+      return fail(std::move(known).error());
+  }
+  const lease::Order order = tables.leases.advance(acquire.lease, acquire.sequence);
+  if (order == lease::Order::kOutdated && !HOLDFAST_SEEDED_BUG(outdated_acquire_is_applied))
+    return outdated_request(acquire.lease, acquire.sequence);
+  if (order == lease::Order::kNew) {
+    if (auto done = cancel_older_claims(acquire.lease, tables); !done) return fail(std::move(done).error());
+  }
   auto acquired =
       order == lease::Order::kRepeated && !HOLDFAST_SEEDED_BUG(repeated_acquire_claims_again)
           ? tables.locks.repeat(acquire, tables.moment(), tables.lock_changes)

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/seeded_bug.h"
+#include "base/text.h"
+#include "state/operations/raise_feature_level.h"
 
 namespace holdfast::state {
 
@@ -31,6 +33,24 @@ std::uint64_t short_revision(std::uint64_t revision, std::uint64_t backup_made, 
   return std::max(revision + limits::kRestoreJump + age, since(kRevisionEpoch));
 }
 
+/// Replaces the pause of a backup that was made during an earlier restore.
+void pause_locks(milliseconds pause, Tables& tables) {
+  if (pause <= milliseconds(0) && !tables.locks.paused_until()) return;
+  tables.locks.pause(lock::later(tables.time, std::clamp(pause, milliseconds(1), kMaxLockPause)));
+}
+
+void record_restore(WallTime last_change, Tables& tables) {
+  timeline::Event event{timeline::Type::kClusterRestored, timeline::Cause::kOperator};
+  if (last_change != WallTime(0)) {
+    const milliseconds lost = std::max(tables.wall_time - last_change, milliseconds(1));
+    const milliseconds unit(lost < std::chrono::minutes(2) ? 1000 : 60'000);
+    const milliseconds rounded_up = lock::later(lost, (unit - lost % unit) % unit);
+    event.detail = "any changes and events of the preceding " + duration_text(rounded_up) + " are lost";
+    tables.timeline.mark_incomplete(tables.wall_time);
+  }
+  tables.record(std::move(event));
+}
+
 }  // namespace
 
 Reply OperationTraits<BeginRestored>::apply(const BeginRestored& begin, Tables& tables) {
@@ -48,7 +68,10 @@ Reply OperationTraits<BeginRestored>::apply(const BeginRestored& begin, Tables& 
   }
   tables.first_watchable = tables.first_with_values = tables.at();
   tables.history_marks.begin(tables.at(), tables.time);
-  tables.record({timeline::Type::kClusterRestored, timeline::Cause::kOperator});
+  if (level_of(begin) > tables.feature_level)
+    static_cast<void>(OperationTraits<RaiseFeatureLevel>::apply({level_of(begin)}, tables));
+  pause_locks(begin.lock_pause, tables);
+  record_restore(begin.last_change, tables);
   return Done{tables.revision};
 }
 

@@ -7,7 +7,7 @@
 
 namespace holdfast::state {
 
-/// Proposed only by the leader.
+/// Also ends a lock pause that is over. Proposed only by the leader.
 struct TimeOutWaiters {
   std::vector<lock::OverdueWaiter> waiters;
 };
@@ -46,6 +46,7 @@ struct OperationTraits<TimeOutWaiters> {
   }
 
   static Reply apply(const TimeOutWaiters& time_out, Tables& tables) {
+    tables.locks.resume_if_due(tables.moment(), tables.lock_changes);
     for (const lock::OverdueWaiter& waiter : time_out.waiters) {
       tables.locks.time_out(waiter, tables.moment(), tables.lock_changes);
     }
