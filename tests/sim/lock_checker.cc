@@ -51,6 +51,7 @@ LockModel::Claim claim_requested_by(const state::Command& command, const state::
 void LockChecker::begin_with(const state::Machine& machine, Token last_token) {
   const lock::LockTable& table = machine.locks();
   last_token_ = last_token;
+  paused_until_ = table.paused_until();
   for (const auto& [key, run] : table.runs().all()) runs_[key] = {run.granted, run.keep};
   for (const auto& [name, stored] : table.all()) {
     const auto claim_of = [&table, &lock_name = name](const auto& one) {
@@ -75,6 +76,7 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
   if (!applied.fresh) return;
   now_ = {machine.time(), machine.wall_time()};
   has_nesting_ = machine.feature_level() >= state::level::kLockNesting;
+  const bool resumes = follow_pause(command);
   requested_ = claim_requested_by(command, machine);
   last_granted_ = {};
   successor_.clear();
@@ -91,12 +93,22 @@ void LockChecker::check(const state::Command& command, const state::Applied& app
   const auto has_claim = [this](const auto& row) { return row.second.claim_of(replacing_) != nullptr; };
   if (!applied.reply && has_changes && replacing_ && std::ranges::any_of(model_.locks, has_claim))
     verdict_.fail(Invariant::kHonestOutcome, "a rejected acquire leaves a claim");
-  if (!has_changes) return;
+  if (!has_changes && !resumes) return;
   for (const auto& [name, lock] : model_.locks) {
     check_whole(name, lock);
     check_holders(name, lock, machine);
-    check_served(name, lock, machine);
+    if (!paused_until_) check_served(name, lock, machine);
   }
+}
+
+bool LockChecker::follow_pause(const state::Command& command) {
+  const auto* const begin = std::get_if<state::BeginRestored>(&command.operation);
+  if (begin != nullptr && (begin->lock_pause > milliseconds(0) || paused_until_))
+    paused_until_ = now_.cluster + std::max(begin->lock_pause, milliseconds(1));
+  if (!paused_until_ || *paused_until_ > now_.cluster || !is_one_of<state::TimeOutWaiters>(command))
+    return false;
+  paused_until_.reset();
+  return true;
 }
 
 bool LockChecker::has_run(const std::string& name, const std::string& once) const {
@@ -112,6 +124,8 @@ void LockChecker::check_response(const state::Command& command, const state::App
   const bool is_busy = !reply && reply.error().code == Errc::kLockHeld;
   const bool is_rejected = !reply && reply.error().code == Errc::kInvalidArgument;
   if (!reply && !is_busy && !is_rejected) return;
+  if (is_busy && paused_until_ && !has_run(name, requested_.terms.once))
+    verdict_.fail(Invariant::kHonestOutcome, name + " is reported as held during the pause after a restore");
   if (!has_nesting_ && (!requested_.terms.inside.empty() || requested_.terms.at_least > milliseconds(0)))
     verdict_.fail(Invariant::kStateMachineSafety, "terms of a later feature level are applied to " + name);
   if (const Claim* const own = model_.at(name).claim_of(requested_.lease)) {
@@ -212,6 +226,8 @@ void LockChecker::granted(const lock::Change& change, Claim claim, const state::
   if (claim.lease != change.lease)
     return verdict_.fail(Invariant::kQueueOrder, name + " is granted to a lease that did not request it");
   const bool is_part = claim.locks.size() > 1 && change.token == last_token_ && change.lease == last_granted_;
+  if (paused_until_ && !writer)
+    verdict_.fail(Invariant::kMutualExclusion, name + " is granted during the pause after a restore");
   check_room(name, claim);
   if (change.token <= last_token_ && !is_part)
     verdict_.fail(Invariant::kTokenOrder, "the tokens do not increase at " + name);

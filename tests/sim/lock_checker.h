@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -35,6 +36,8 @@ class LockChecker {
   };
 
   bool has_run(const std::string& name, const std::string& once) const;
+  /// Returns: whether the command ends the pause after a restore.
+  bool follow_pause(const state::Command& command);
 
   // The response, against the model before the command.
   void check_response(const state::Command& command, const state::Applied& applied);
@@ -66,6 +69,7 @@ class LockChecker {
   std::map<std::pair<std::string, std::string>, Run> runs_;  // by lock and name
   std::set<Token> freed_;
   Token last_token_;
+  std::optional<ClusterTime> paused_until_;
   // Of the command that is being checked.
   LockModel::Time now_;
   bool has_nesting_ = false;  // the feature level is at least level::kLockNesting

@@ -95,9 +95,12 @@ Result<Backup> World::stop_for_restore(Index index) {
   faults_.end();
   for (auto& member : members_) member->crash();
   std::vector<raft::Entry> entries;
-  for (Index each(1); each <= index; each = each.next()) entries.push_back(oracle_.entry(each));
+  for (Index each = oracle_.founded_at().next(); each <= index; each = each.next())
+    entries.push_back(oracle_.entry(each));
   Backup backup{{}, {}, oracle_.machine().revision(), oracle_.machine().locks().last_token()};
-  const auto checkpoint = with_entries({}, entries, backup.changes);
+  if (backup_) backup.changes = backup_->changes;
+  const auto checkpoint =
+      with_entries(backup_ ? backup_->checkpoint : StoredCheckpoint(), entries, backup.changes);
   auto made = checkpoint ? backup_of(*checkpoint) : checkpoint;
   if (!made) return fail(made.error());
   backup.checkpoint = *std::move(made);

@@ -26,6 +26,7 @@ OrderChecker::Order OrderChecker::check(const state::Command& command, const sta
       std::visit([](const auto& one) { return std::pair(ordered_lease(one), state::sequence_of(one)); },
                  command.operation);
   if (sequence == 0 || !machine.leases().is_live(lease)) return Order::kUnordered;
+  if (!applied.reply && applied.reply.error().reason == Reason::kLocksPaused) return Order::kUnordered;
   std::uint64_t& newest = sequences_[lease];
   if (sequence > newest) {
     newest = sequence;

@@ -49,6 +49,7 @@ WorldOptions draw_client_world(std::uint64_t seed) {
                     .empty_disks = 0};
   if (random.chance(45)) options.node.feature_level = random.chance(60) ? kOlderLevel : kJudgedClaimsLevel;
   options.has_cleanup = random.chance(25);
+  if (random.chance(50)) options.node.max_lock_pause = std::chrono::minutes(1);
   return options;
 }
 
@@ -115,6 +116,11 @@ void ClientWorld::run_faults() {
   if (random_.chance(30)) rest_lockers();
   run_for(trouble * static_cast<int>(random_.between(1, 8)) / 10);
   if (are_resting_ || random_.chance(40)) restore(backup_index);
+  while (has_lock_pause() && restored_at_ != kNever && !stage_.verdict.failure() && random_.chance(30)) {
+    // Mostly a backup from the pause, while the holders of the first cluster are still at work.
+    run_for(ttl_ * static_cast<int>(random_.between(2, 10)) / 10);
+    restore(stage_.oracle->committed());
+  }
   run_for(trouble / 4);
 }
 
@@ -182,10 +188,14 @@ void ClientWorld::restore(Index backup_index) {
   run_for(random_.chance(60) ? milliseconds(random_.between(1, 200)) : ttl_ * 3 / 2);
 
   WorldOptions options = cluster_->options_;
-  if (load(backup->checkpoint).value()->feature_level() > options.node.feature_level)
+  const auto machine = load(backup->checkpoint).value();
+  if (machine->feature_level() > options.node.feature_level)
     options.node.feature_level = state::kSupportedLevel;
-  restored_ = std::make_unique<World>(random_.next(), options, *cluster_);
-  cluster_ = restored_.get();
+  // The minimum stands for the default TTL. A backup that has recorded a TTL must not depend on it.
+  if (has_lock_pause())
+    options.node.min_lock_pause =
+        machine->tables().lock_ttl.value() > milliseconds(0) ? milliseconds(1) : ttl_;
+  cluster_ = restored_.emplace_back(std::make_unique<World>(random_.next(), options, *cluster_)).get();
   cluster_->backup_ = std::make_shared<const Backup>(*std::move(backup));
   cluster_->begin_cluster();
   stage_.members = &cluster_->members_;
@@ -336,8 +346,26 @@ bool ClientWorld::may_rely_on_old_cluster() const {
   return now() >= restored_at_ && now() < restored_at_ + ttl_ * 4 / 3;
 }
 
+bool ClientWorld::has_lock_pause() const { return cluster_->options_.node.max_lock_pause > milliseconds(0); }
+
+/// Compares the clients with each other, because their grants may come from different clusters.
+void ClientWorld::check_single_holders() {
+  std::map<std::string, const LockClient*> holders;
+  for (const LockClient& client : lockers_) {
+    if (!client.is_safe() || !is_judged(client)) continue;
+    if (const auto [first, is_only] = holders.emplace(client.lock(), &client); !is_only) {
+      stage_.verdict.fail(Invariant::kMutualExclusion, first->second->name() + " and " + client.name() +
+                                                           " are both sure of " + client.lock() +
+                                                           " after a restore");
+    }
+  }
+}
+
 void ClientWorld::check_holders() {
-  if (may_rely_on_old_cluster()) return;
+  if (may_rely_on_old_cluster()) {
+    if (has_lock_pause()) check_single_holders();
+    return;
+  }
   for (const LockClient& client : lockers_) {
     // After a restore, only a renewal that is judged reveals that a grant is missing.
     if (!client.is_safe() || (restored_at_ != kNever && !is_judged(client))) continue;

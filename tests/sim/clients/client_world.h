@@ -52,6 +52,7 @@ class ClientWorld {
   bool run_until(Duration most, const std::function<bool()>& done);
   void run_for(Duration time);
   void check_holders();
+  void check_single_holders();
   void check_claims();
   void started_work(const LockClient& client);
   void lost_lock(const LockClient& client);
@@ -59,10 +60,11 @@ class ClientWorld {
   bool holds(const LockClient& client) const;
   /// Whether the client's grant may be the old cluster's, and its last confirmation too.
   bool may_rely_on_old_cluster() const;
+  bool has_lock_pause() const;
   Instant now() const { return stage_.schedule.now(); }
 
   World* cluster_;
-  std::unique_ptr<World> restored_;
+  std::deque<std::unique_ptr<World>> restored_;
   Random random_;
   Stage stage_;
   const milliseconds ttl_;
