@@ -49,9 +49,9 @@ TEST_CASE("writes that wait or take several steps do not hold up their connectio
 
 namespace examples {
 
-template <Limits kLimits, Filter kFilter = Filter::kNone>
+template <Limits kLimits, Filter kFilter = Filter::kNone, Has... kMembers>
 struct Declared {
-  using Declaration = Declare<"example", state::Done, level::kFirst, kLimits, kFilter>;
+  using Declaration = Declare<"example", state::Done, level::kFirst, kLimits, kFilter, kMembers...>;
 };
 struct Routed {
   Route route() const;
@@ -70,6 +70,18 @@ struct Validated {
 };
 template <typename... Parts>
 struct Example : Parts... {};
+
+struct WithLevel {
+  std::uint16_t level_of_fields() const;
+};
+struct WithMisspelledLevel {
+  std::uint16_t level_of_feilds() const;
+};
+template <typename Part, Has... kMembers>
+constexpr bool kCompiles = CompleteMethod<
+    Example<Declared<Limits::kMessageSize, Filter::kNone, kMembers...>, Routed, Permitted, Reading, Part>>;
+template <Has... kMembers>
+constexpr bool kEachMustBeDefined = (!kCompiles<WithLevel, Has::kLevelOfFields, kMembers> && ...);
 
 }  // namespace examples
 
@@ -91,6 +103,16 @@ TEST_CASE("a method that omits a property which affects safety does not compile"
   STATIC_REQUIRE_FALSE(
       CompleteMethod<
           Example<Declared<Limits::kMessageSize, Filter::kAfterRead>, Routed, Permitted, Reading>>);
+}
+
+TEST_CASE("a method with a misspelled or unannounced optional member does not compile") {
+  using namespace examples;
+  STATIC_REQUIRE(kCompiles<WithLevel, Has::kLevelOfFields>);
+  STATIC_REQUIRE_FALSE(kCompiles<WithMisspelledLevel, Has::kLevelOfFields>);
+  STATIC_REQUIRE_FALSE(kCompiles<WithLevel>);
+  STATIC_REQUIRE(kEachMustBeDefined<Has::kWaitsFor, Has::kSetsChanged, Has::kFixedRevision, Has::kCost,
+                                    Has::kCheckOperations, Has::kCredentials, Has::kPasswordUser,
+                                    Has::kAuditCategory, Has::kAudit>);
 }
 
 }  // namespace holdfast::rpc

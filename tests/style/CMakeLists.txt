@@ -8,7 +8,7 @@ endfunction()
 set(python ${Python3_EXECUTABLE} -B)
 
 foreach(rule include_edges sizes banned_words folder_readmes headers shared_names one_way_in log_events formatting python_types
-        python_lint shell_lint)
+        method_members python_lint shell_lint)
   holdfast_lint_test(${rule} ${python} tests/style/check.py ${rule})
 endforeach()
 holdfast_lint_test(manual_links ${python} tests/style/links.py)

@@ -182,6 +182,18 @@ def one_way_in(root):
                 yield f"{relative}:{number}: only the wiring and Call may know ServiceContext"
 
 
+def method_members(root):
+    """The compiler cannot notice an optional member of a method that is both misspelled and unannounced. Nothing calls it."""
+    declared = re.compile(r"^ *\w[\w:<>,&* ]*[ :](\w+)\([^()]*\) const\b", re.M)
+    texts = {path: "\n".join(without_comments(path.read_text())) for path in sources(root) if path.relative_to(root).parts[0] == "rpc"}
+    called = {name for text in texts.values() for name in re.findall(r"(\w+)\(", declared.sub("", text))} | {"read", "operation", "start"}
+    for path, text in texts.items():
+        for struct in re.findall(r"^struct [^;]*?\{\n.*?^\};", text, re.M | re.S):
+            if re.search(r"\bDeclare(Write)?<", struct):
+                for name in sorted(set(declared.findall(struct)) - called):
+                    yield f"{path.relative_to(root)}: {name}() is never called; check the spelling against rpc/method.h"
+
+
 def functions(lines):
     """(first line, length) of every definition at file or namespace level: clang-format puts its end at column 0."""
     start = None
@@ -389,7 +401,7 @@ def go_benchmarks_vet(root):
 
 
 RULES = {f.__name__: f for f in (include_edges, sizes, banned_words, folder_readmes, headers, shared_names, one_way_in, log_events,
-                                 formatting, python_types, python_lint, shell_lint, go_benchmarks_vet)}
+                                 method_members, formatting, python_types, python_lint, shell_lint, go_benchmarks_vet)}
 
 
 def main():

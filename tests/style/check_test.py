@@ -37,6 +37,12 @@ class Rules(unittest.TestCase):
                            ("state/operations/put.h", '#include "schema/command.capnp.h"'), ("raft/a.cc", "#include <spdlog/spdlog.h>")]:
             self.assertTrue(self.breaches(check.include_edges, {name: line + "\n"}), (name, line))
 
+    def test_a_member_of_a_method_must_be_called(self):
+        for name, count in (("level_of_fields", 0), ("level_of_feilds", 1)):
+            files = {"rpc/a.h": f"struct A {{\n  using Declaration = Declare<>;\n  int {name}() const;\n}};\n",
+                     "rpc/a.cc": f"int A::{name}() const {{ return 1; }}\nint level = method.level_of_fields();\n"}
+            self.assertEqual(len(self.breaches(check.method_members, files)), count)
+
     def test_formatting_fails_if_clang_format_does(self):
         self.assertFalse(self.breaches(check.formatting, {"base/a.cc": "int a;\n"}))
         self.assertTrue(self.breaches(check.formatting, {"base/a.cc": "int  a;\n"}))
