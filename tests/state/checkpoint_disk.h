@@ -142,6 +142,8 @@ inline void check_equal(const Machine& a, const Machine& b) {
   CHECK(a.registry().marks().flags() == b.registry().marks().flags());
   CHECK(a.registry().marks().departures() == b.registry().marks().departures());
   CHECK(a.locks().all() == b.locks().all());
+  CHECK(a.locks().paused_until() == b.locks().paused_until());
+  CHECK(a.tables().lock_ttl.value() == b.tables().lock_ttl.value());
   CHECK(a.locks().by_lease() == b.locks().by_lease());
   CHECK(a.locks().runs().all() == b.locks().runs().all());
   CHECK(a.locks().past().all() == b.locks().past().all());
