@@ -82,6 +82,8 @@ std::string in_doubt_reason(const Facts& facts) {
 }
 
 std::vector<Condition> conditions_of(const Facts& facts) {
+  // Any other condition is a consequence, and its advice would be wrong.
+  if (facts.withdrawal) return {{"files_lost", *facts.withdrawal}};
   std::vector<Condition> found;
   if (facts.stopping) found.push_back({"stopping", "is shutting down"});
   if (!facts.has_membership) {

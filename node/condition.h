@@ -44,8 +44,9 @@ struct Facts {
   Duration backlog_age{0};    ///< how long the oldest of them has waited
   bool disputed = false;      ///< its state differs from others', and no majority has either
   Space space;
-  bool awaits_users = false;                 ///< Options::initial_users may be missing from its state
-  std::uint64_t snapshot_missing_bytes = 0;  ///< the disk space to free before it can catch up
+  bool awaits_users = false;                   ///< Options::initial_users may be missing from its state
+  std::uint64_t snapshot_missing_bytes = 0;    ///< the disk space to free before it can catch up
+  std::optional<std::string> withdrawal = {};  ///< see Node::withdraw()
 };
 
 /// The conditions of a member, the gravest first; none: it does its part.

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/seeded_bug.h"
 #include "raft/quorum.h"
 
 namespace holdfast::node {
@@ -65,6 +66,7 @@ void Driver::persist(raft::Persist persist) {
   ports_.log_store.write(std::move(persist.hard_state), std::move(persist.entries),
                          lifetime_.guard([this, last, sequence = persist.sequence,
                                           then_send = std::move(persist.then_send)]() mutable {
+                           if (is_withdrawn_) return;
                            if (last) log_times_.durable(last, ports_.loop.recent());
                            for (raft::Message& message : then_send) ports_.transport.send(std::move(message));
                            carry_out(step(raft::Persisted{sequence}));
@@ -123,7 +125,10 @@ bool Driver::may_apply_next() const {
   return !held_ && !held_for_repair_ && !lacks_state_ && !committed_.empty();
 }
 
-raft::Output Driver::step(raft::Input input) { return core_.step(ports_.loop.now(), std::move(input)); }
+raft::Output Driver::step(raft::Input input) {
+  if (is_withdrawn_) return {};
+  return core_.step(ports_.loop.now(), std::move(input));
+}
 
 void Driver::tick_if_due() {
   if (core_.deadline() <= ports_.loop.now()) carry_out(step(raft::Tick{}));
@@ -167,6 +172,13 @@ void Driver::peer_greeted(raft::PeerInfo info) { carry_out(step(raft::PeerGreete
 
 void Driver::peer_lost(MemberId member) { carry_out(step(raft::PeerLost{member})); }
 
+void Driver::withdraw() {
+  carry_out(step(raft::Withdraw{}));
+  is_withdrawn_ = !HOLDFAST_SEEDED_BUG(withdrawn_member_responds);
+  // These entries may be held for a snapshot, which will not be installed.
+  for (const raft::Entry& entry : std::exchange(committed_, {})) listener_.apply(entry);
+}
+
 void Driver::space_changed(raft::DiskSpace space) {
   own_space_ = space;
   carry_out(step(raft::SpaceChanged{space}));
@@ -174,7 +186,7 @@ void Driver::space_changed(raft::DiskSpace space) {
 
 void Driver::compact(Index through) {
   const std::optional<raft::Snapshot> base = snapshot_at(through);
-  if (!base) return;
+  if (!base || is_withdrawn_) return;
   carry_out(step(raft::Compact{through}));
   ports_.log_store.compact(through, base->term, base->membership);
 }
@@ -232,7 +244,7 @@ void Driver::hold_for_repair(bool on) {
 }
 
 void Driver::send(MemberId to, raft::Body body) {
-  ports_.transport.send({self_, to, core_.status().term, std::move(body)});
+  if (!is_withdrawn_) ports_.transport.send({self_, to, core_.status().term, std::move(body)});
 }
 
 void Driver::hold_applying(bool on) {

@@ -76,6 +76,9 @@ class Driver {
   void peer_connected(MemberId member, raft::PeerInfo info);
   void peer_greeted(raft::PeerInfo info);
   void peer_lost(MemberId member);
+  /// Steps raft::Withdraw and applies all committed entries. Afterwards, the driver ignores every input and
+  /// sends nothing.
+  void withdraw();
   /// Also tells the log store. Does nothing if it was compacted further already.
   void compact(Index through);
   /// LogStore::keep_from().
@@ -126,7 +129,7 @@ class Driver {
   }
   raft::DiskSpace disk_space() const { return core_.disk_space(); }
   raft::DiskSpace own_disk_space() const { return own_space_; }
-  Instant deadline() const { return core_.deadline(); }
+  Instant deadline() const { return is_withdrawn_ ? kNever : core_.deadline(); }
   /// Of the entry that is being applied.
   LogTimes::Times log_times() const { return log_times_.applying(); }
 
@@ -152,6 +155,7 @@ class Driver {
   std::deque<raft::Entry> committed_;  // not yet applied
   LogTimes log_times_;
   raft::DiskSpace own_space_ = raft::DiskSpace::kEnough;
+  bool is_withdrawn_ = false;
   bool held_ = false;
   bool held_for_repair_ = false;
   bool applying_ = false;

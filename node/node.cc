@@ -15,6 +15,10 @@ Node::~Node() = default;
 
 void Node::start() { impl_->start(); }
 void Node::stop(Callback<void()> done) { impl_->stop(std::move(done)); }
+void Node::withdraw(std::string reason) {
+  impl_->shutdown_.withdraw(std::move(reason));
+  impl_->settle();
+}
 void Node::on_alarm() { impl_->on_alarm(); }
 void Node::receive(raft::Message message) { impl_->receive(std::move(message)); }
 void Node::peer_connected(MemberId member, std::string client_endpoint, raft::PeerInfo info,
@@ -93,6 +97,7 @@ std::uint16_t Node::announced_level() const { return impl_->announced_level_; }
 
 HistoryLimits Node::history_limits() const { return limits_of(impl_->options_.history, machine()); }
 bool Node::is_stopping() const { return impl_->shutdown_.has_begun(); }
+Error Node::stopping_error() const { return impl_->shutdown_.error(); }
 MemoryStatus Node::memory() const { return impl_->memory_.status(); }
 WritePace Node::write_pace() const { return impl_->checkpointer_.write_pace(); }
 const Counters& Node::counters() const { return impl_->counters_; }
@@ -117,6 +122,7 @@ Facts Node::Impl::facts() const {
   const std::vector<MemberId> everybody = raft::all_members(membership);
   Facts facts;
   facts.stopping = shutdown_.has_begun();
+  facts.withdrawal = shutdown_.withdrawal();
   facts.has_membership = !everybody.empty();
   facts.is_member = raft::is_member(membership, options_.raft.self);
   facts.awaits_promotion = facts.is_member && !raft::is_voter(membership, options_.raft.self) &&

@@ -174,8 +174,13 @@ class Node {
   /// known, fails all else that waits, and writes a last checkpoint; then runs `done`. Gives up handing over
   /// after an election timeout, and waiting for the log after another.
   void stop(Callback<void()> done);
-  /// stop() was called: whoever asks had better ask another member.
+  /// This member has lost its files. It immediately and permanently stops leading, voting and acknowledging.
+  /// machine() then contains every entry that the member knows to be committed. `reason` continues the words
+  /// "this member". Requires: the member has loaded its state.
+  void withdraw(std::string reason);
+  /// stop() or withdraw() was called: whoever asks had better ask another member.
   bool is_stopping() const;
+  Error stopping_error() const;
 
  private:
   class Impl;

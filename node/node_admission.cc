@@ -81,7 +81,7 @@ struct DiskForecast {
 }  // namespace
 
 void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::Done done) {
-  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (shutdown_.has_begun()) return done(fail(shutdown_.error()));
   if (Result<void> valid = state::validate(command.operation); !valid) return done(fail(valid.error()));
   if (!is_leader()) return done(fail(directory_.not_leader()));
   const auto attempt = [&](const NetEffect* net) -> Result<void> {

@@ -167,7 +167,8 @@ void Node::Impl::on_alarm() {
   }
   disk_.run(now());
   reporter_.report_waiting();
-  reporter_.report_quorum(contact_.freshness(now()).leaderless, options_.raft.election_timeout);
+  if (!shutdown_.withdrawal())
+    reporter_.report_quorum(contact_.freshness(now()).leaderless, options_.raft.election_timeout);
   if (shutdown_.due() <= now()) shutdown_.finish();
   if (founding_wait_.expire(now())) serve_reads();
   if (lock_pause_.due() <= now()) start_leading();
@@ -254,7 +255,7 @@ void Node::Impl::report_overload(milliseconds busy) {
 
 void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
   if (HOLDFAST_SEEDED_BUG(read_without_asking) && is_serving_leader_) return ready({});
-  if (shutdown_.has_begun()) return ready(fail(Shutdown::error()));
+  if (shutdown_.has_begun()) return ready(fail(shutdown_.error()));
   const bool can_ask = machine_->feature_level() >= state::level::kFollowersRead;
   if (!is_leader() && (!can_ask || !contact_.leader() || leader_is_silent()))
     return ready(fail(directory_.not_leader()));
@@ -278,7 +279,7 @@ void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief
                        std::move(done));
   };
   if (HOLDFAST_SEEDED_BUG(keepalive_without_asking) && is_serving_leader_) return ready({});
-  if (shutdown_.has_begun()) return ready(fail(Shutdown::error()));
+  if (shutdown_.has_begun()) return ready(fail(shutdown_.error()));
   if (!is_leader()) return ready(fail(directory_.not_leader()));
   reads_.add_deferrable(deadline, weight, std::move(ready));
   if (reads_.can_ask(now())) return post_flush();
@@ -286,7 +287,7 @@ void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief
 }
 
 void Node::Impl::when_leader_known(Duration timeout, LeaderWaiters::Done done) {
-  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (shutdown_.has_begun()) return done(fail(shutdown_.error()));
   leader_waiters_.add(deadline_of(timeout, now()), std::move(done));
   notify_leader_waiters();
   settle();
@@ -294,7 +295,7 @@ void Node::Impl::when_leader_known(Duration timeout, LeaderWaiters::Done done) {
 
 void Node::Impl::change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
                                    std::string user) {
-  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (shutdown_.has_begun()) return done(fail(shutdown_.error()));
   if (!is_leader()) return done(fail(directory_.not_leader()));
   const Instant deadline = deadline_of(timeout, now());
   Result<raft::Accepted> accepted = driver_.change_membership(std::move(target));
@@ -310,7 +311,7 @@ void Node::Impl::change_membership(raft::Membership target, Duration timeout, Me
 }
 
 void Node::Impl::transfer_leadership(MemberId to, Duration timeout, MembershipCalls::Transferred done) {
-  if (shutdown_.has_begun()) return done(fail(Shutdown::error()));
+  if (shutdown_.has_begun()) return done(fail(shutdown_.error()));
   if (!is_leader()) return done(fail(directory_.not_leader()));
   if (to == options_.raft.self) return done({});
   if (membership_calls_.is_transferring()) {
@@ -327,6 +328,7 @@ void Node::Impl::transfer_leadership(MemberId to, Duration timeout, MembershipCa
 }
 
 void Node::Impl::write_checkpoint(Callback<void(Result<void>)> done) {
+  if (shutdown_.withdrawal()) return done(fail(shutdown_.error()));
   if (shutdown_.has_begun()) return;
   checkpointer_.write(std::move(done));
   settle();

@@ -88,6 +88,7 @@ void Node::Impl::install(const raft::Snapshot& snapshot) {
   const std::uint64_t spare = limit - std::min(limit, state::full_memory_bytes(machine_->tables()));
   receiver_.install(options_.feature_level, std::min(spare, options_.spare_memory()),
                     [this, snapshot](const Result<void>& installed, state::Machine* fresh) {
+                      if (shutdown_.withdrawal()) return;
                       if (!installed) {
                         driver_.abandon_install();
                         give_up_install(true);

@@ -5,6 +5,7 @@
 namespace holdfast::node {
 
 void Shutdown::begin(Instant now, Callback<void()> done) {
+  if (withdrawal_) return done();
   has_begun_ = true;
   done_ = std::move(done);
   deadline_ = now + election_timeout_;
@@ -27,11 +28,28 @@ void Shutdown::finish() {
   is_draining_ = false;
   deadline_ = kNever;
   if (!done_) return;
+  fail_all();
+  checkpointer_.finish(std::exchange(done_, {}));
+}
+
+void Shutdown::withdraw(std::string reason) {
+  has_begun_ = true;
+  withdrawal_ = std::move(reason);
+  Callback<void()> done = std::exchange(done_, {});
+  fail_all();
+  driver_.withdraw();
+  if (done) done();
+}
+
+Error Shutdown::error() const {
+  return {Errc::kStopping, "this member " + withdrawal_.value_or("is stopping; use another member"), {}};
+}
+
+void Shutdown::fail_all() {
   proposals_.give_up(error(),
                      {Errc::kUnknown, "this member is stopping; the write may still take effect", {}});
   fail_calls_(error());
   membership_calls_.fail_all(error());
-  checkpointer_.finish(std::exchange(done_, {}));
 }
 
 }  // namespace holdfast::node

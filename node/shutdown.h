@@ -1,6 +1,8 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <string>
 
 #include "node/checkpoint/checkpointer.h"
 #include "node/driver.h"
@@ -33,13 +35,19 @@ class Shutdown {
   bool is_drained() const { return is_draining_ && !proposals_.anybody_waits(); }
   /// Fails all remaining calls and writes the last checkpoint.
   void finish();
+  /// Node::withdraw(): skips all of these steps, and writes nothing.
+  void withdraw(std::string reason);
 
+  /// The reason that was passed to withdraw().
+  const std::optional<std::string>& withdrawal() const { return withdrawal_; }
   bool has_begun() const { return has_begun_; }
   /// When finish() is due at the latest.
   Instant due() const { return deadline_; }
-  static Error error() { return {Errc::kStopping, "this member is stopping; use another member", {}}; }
+  Error error() const;
 
  private:
+  void fail_all();
+
   const Duration election_timeout_;
   Driver& driver_;
   Proposals& proposals_;
@@ -49,6 +57,7 @@ class Shutdown {
 
   bool has_begun_ = false;
   bool is_draining_ = false;
+  std::optional<std::string> withdrawal_;
   Instant deadline_ = kNever;
   Callback<void()> done_;
 };

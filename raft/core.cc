@@ -79,6 +79,7 @@ void dispatch(Replica& replica, Input input) {
                  [&](Persisted in) { persisted(replica, in.sequence); },
                  [&](ConfirmLeadership in) { confirm_leadership(replica, in.id); },
                  [&](TransferLeadership in) { begin_transfer(replica, in.to, in.why); },
+                 [&](Withdraw) { withdraw(replica); },
                  [&](LongWork in) { expect_long_work(replica, in.time); },
                  [&](AnnounceCommit) {
                    if (Leader* leader = replica.leading()) leader->urgent_commit = replica.commit;

@@ -97,8 +97,12 @@ struct SpaceChanged {
   DiskSpace space = DiskSpace::kEnough;
 };
 
+/// This member becomes a follower without a leader. A leader first instructs another voter to campaign. No
+/// input follows.
+struct Withdraw {};
+
 using Input = std::variant<Tick, Receive, Propose, Persisted, ConfirmLeadership, TransferLeadership,
                            ChangeMembership, Compact, LongWork, PeerConnected, PeerGreeted, PeerLost,
-                           BeginInstall, Installed, InstallAbandoned, SpaceChanged, AnnounceCommit>;
+                           BeginInstall, Installed, InstallAbandoned, SpaceChanged, AnnounceCommit, Withdraw>;
 
 }  // namespace holdfast::raft

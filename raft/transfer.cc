@@ -56,6 +56,12 @@ void advance_transfer(Replica& replica) {
   send(replica, leader.transfer->to, TimeoutNow{leader.transfer->why});
 }
 
+void withdraw(Replica& replica) {
+  const MemberId to = replica.is_leader() ? furthest_voter(replica) : MemberId();
+  if (to) send(replica, to, TimeoutNow{Handover::kFilesLost});
+  become_follower(replica, replica.hard_state.term, MemberId());
+}
+
 void abdicate(Replica& replica, MemberId to) {
   send(replica, to, TimeoutNow{Handover::kSlowDisk});
   become_follower(replica, replica.hard_state.term, MemberId());

@@ -12,6 +12,8 @@ void begin_transfer(Replica& replica, MemberId to, Handover why);
 /// Tells the target to campaign once it has the whole log; gives up if it is no voter any more. A leader that
 /// was removed begins to hand over, or steps down if there is nobody. Requires: the replica leads.
 void advance_transfer(Replica& replica);
+/// See Withdraw.
+void withdraw(Replica& replica);
 /// Steps down immediately and instructs `to` to campaign, so that no member waits for a timeout.
 /// Requires: the replica leads, as for the functions below.
 void abdicate(Replica& replica, MemberId to);

@@ -106,6 +106,7 @@ enum class Handover : std::uint8_t {
   kSlowDisk = 4,
   kDamage = 5,
   kRemoved = 6,
+  kFilesLost = 7,
 };
 
 /// What the disk of a member has room for. More is greater. Sent: DO NOT CHANGE THE NUMBERS.

@@ -28,7 +28,7 @@ bool CheckpointRepair::has_source() const {
 }
 
 bool CheckpointRepair::is_hopeless(Instant now) const {
-  if (waiting_since_ == kNever || is_running()) return false;
+  if (waiting_since_ == kNever || is_running() || has_only_copy()) return false;
   return !has_source() || !is_allowed() || not_before_ > now + options_.patience ||
          now >= std::max(waiting_since_, not_before_) + options_.patience;
 }
@@ -46,7 +46,7 @@ bool CheckpointRepair::is_wanted(Instant now) const {
 }
 
 void CheckpointRepair::run(Instant now) {
-  if (!is_essential()) {
+  if (!is_essential() || has_only_copy()) {
     waiting_since_ = kNever;
   } else if (is_running() || awaits_space() || waiting_since_ == kNever) {
     waiting_since_ = now;

@@ -99,6 +99,8 @@ class CheckpointRepair {
   bool is_allowed() const;
   bool has_source() const;
   bool is_essential() const { return options_.lacks_state || store_.is_unwritable(); }
+  /// An exit would lose the state, whereas the log can take writes and a backup can be made from memory.
+  bool has_only_copy() const { return !options_.lacks_state && !has_source(); }
   bool has_room() const { return is_essential() || store_.size_bytes() <= store_.room_bytes(); }
   bool awaits_space() const { return is_essential() && space_.is_short(); }
   bool is_wanted(Instant now) const;

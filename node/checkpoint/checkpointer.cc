@@ -68,6 +68,10 @@ void Checkpointer::applied(const raft::Entry& entry) {
 
 void Checkpointer::release_if_stuck() {
   if (state_ != State::kCommitting || !store_.is_unwritable()) return;
+  const Result<void> damaged =
+      fail(Errc::kCorrupt, "the checkpoint is damaged and cannot be written; see holdfast status");
+  tell(writing_, damaged);
+  tell(wanted_, damaged);
   for (auto& done : std::exchange(finishing_, {})) done();
   for (auto& done : std::exchange(finished_, {})) done();
   if (resting_) rest();

@@ -22,7 +22,8 @@ constexpr std::array kHandoverTexts = {"",
                                        " because its disk was nearly full",
                                        " because its disk was slow",
                                        " because its checkpoint was damaged",
-                                       " because it was removed"};
+                                       " because it was removed",
+                                       " because its data files were lost"};
 
 std::string rounded_text(milliseconds time) {
   if (time >= std::chrono::seconds(10)) return duration_text(std::chrono::floor<std::chrono::seconds>(time));

@@ -68,7 +68,7 @@ void RoutingStage::start(Instant deadline) {
 Result<RoutingStage::Target> RoutingStage::choose(const node::Node& node, const CallOptions& options) {
   const AnsweredBy by = route_.answered_by;
   if (by == AnsweredBy::kThisMember) return Target::kThisMember;
-  if (node.is_stopping()) return fail(stopping_error());
+  if (node.is_stopping()) return fail(stopping_error(node));
   if (options.term && options.term != node.term()) return fail(not_leader_error(node));
   if (node.is_leader()) return by == AnsweredBy::kLeader ? Target::kThisLeader : Target::kThisMember;
   if (by == AnsweredBy::kAnyMember && !std::exchange(tried_as_follower_, true)) return Target::kThisFollower;
@@ -127,7 +127,7 @@ Result<milliseconds> RoutingStage::plan_retry(const node::Node& node, Instant no
   if (options.reach != Reach::kCluster) return fail(std::move(error));
 
   const bool is_retryable = is_worth_retrying(error);
-  if (is_retryable && node.is_stopping()) return fail(stopping_error());
+  if (is_retryable && node.is_stopping()) return fail(stopping_error(node));
   if (is_retryable && remaining(now) > kMaxRetryBackoff)
     return std::exchange(backoff_, std::min(2 * backoff_, kMaxRetryBackoff));
   // These errors only prove that the last attempt had no effect.
@@ -136,8 +136,8 @@ Result<milliseconds> RoutingStage::plan_retry(const node::Node& node, Instant no
   return fail(is_retryable ? no_leader_error(error) : std::move(error));
 }
 
-Error RoutingStage::stopping_error() const {
-  if (!may_have_acted_) return {Errc::kStopping, "this member is stopping; use another member"};
+Error RoutingStage::stopping_error(const node::Node& node) const {
+  if (!may_have_acted_) return node.stopping_error();
   return {Errc::kUnknown,
           "this member is stopping, and the request may have taken effect; repeat the request on another "
           "member, or cancel it there"};

@@ -65,7 +65,7 @@ class RoutingStage {
   bool has_caught_up() const { return has_caught_up_; }
 
  private:
-  Error stopping_error() const;
+  Error stopping_error(const node::Node& node) const;
 
   const Route route_;
   Instant deadline_ = kNever;

@@ -43,6 +43,8 @@ void Checker::after_step(Member& member) {
   check_leader(member, status, seen);
   if (member.disk().issued().base != seen.base) check_membership(member, seen);
   Index applied = member.node()->machine().applied();
+  if (member.has_lost_files() && (status.role != raft::Role::kFollower || applied < status.commit))
+    verdict_.fail(Invariant::kDurability, member.name() + ": leads or lacks commits after losing its files");
   check_freshness(member);
   if (applied != seen.applied) check_applied(member, member.node()->machine());
   seen.term = status.term;
@@ -58,6 +60,8 @@ void Checker::check_outsider(const Member& member) {
 }
 
 void Checker::before_send(const Member& member, const raft::Message& message) {
+  if (member.has_lost_files())
+    verdict_.fail(Invariant::kDurability, member.name() + ": sends a message after losing its files");
   const StoredLog& log = member.disk().durable();
   // What the disk has of a newer term came later than what this depends on.
   if (log.hard_state.term > message.term) return;

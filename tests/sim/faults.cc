@@ -30,12 +30,26 @@ void Faults::begin() {
 void Faults::cause_one() {
   Member& member = random_.chance(30) ? leader() : any();
   Duration a_while = this->a_while();
-  const auto kind = draw_weighted(
-      random_,
-      {options_.crash, options_.crash_all, options_.stop, options_.pause, options_.partition, options_.clog,
-       options_.slow_disk, options_.crash_leader, options_.usurp, options_.oversleep, options_.hand_over,
-       options_.wipe, options_.failing_disk, options_.full_disk, options_.flipped_bit, options_.older_copy,
-       options_.empty_disks, options_.damaged_commit, options_.damaged_checkpoint});
+  const auto kind = draw_weighted(random_, {options_.crash,
+                                            options_.crash_all,
+                                            options_.stop,
+                                            options_.pause,
+                                            options_.partition,
+                                            options_.clog,
+                                            options_.slow_disk,
+                                            options_.crash_leader,
+                                            options_.usurp,
+                                            options_.oversleep,
+                                            options_.hand_over,
+                                            options_.wipe,
+                                            options_.failing_disk,
+                                            options_.full_disk,
+                                            options_.flipped_bit,
+                                            options_.older_copy,
+                                            options_.empty_disks,
+                                            options_.damaged_commit,
+                                            options_.damaged_checkpoint,
+                                            options_.lost_files});
   if (!kind) return;
   switch (*kind) {
     case 0:
@@ -81,6 +95,13 @@ void Faults::cause_one() {
       if (member.disk().checkpoint_damage() == Damage::kRows && random_.chance(50)) crash(member, a_while);
       return schedule_.after(std::chrono::seconds(4),
                              [&member] { member.disk().set_checkpoint_damage(Damage::kNone); });
+    case 19:
+      member.lose_files();
+      return schedule_.after(a_while, [&member] {
+        if (!member.has_lost_files()) return;
+        member.crash();
+        member.start();
+      });
     default:
       return rot(member, a_while);
   }

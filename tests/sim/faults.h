@@ -38,6 +38,7 @@ struct FaultOptions {
   std::uint64_t empty_disks = 1;         ///< most founders start with new disks, and get theirs back
   std::uint64_t damaged_commit = 0;      ///< the last acknowledged writes to a log are unreadable
   std::uint64_t damaged_checkpoint = 0;  ///< until it is repaired, or the damage is compacted away
+  std::uint64_t lost_files = 0;          ///< the data directory is renamed until the next start
   bool sqlite = false;                   ///< on the real store, which cannot be cloned here
 };
 

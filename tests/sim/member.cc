@@ -176,6 +176,17 @@ void Member::damage_last_commit() {
   verdict_.trace("last commit damaged", name());
 }
 
+void Member::lose_files() {
+  if (!serves() || paused() || has_lost_files()) return;
+  verdict_.trace("files lost", name());
+  run([this] {
+    process_->node().withdraw("its files were moved");
+    process_->has_lost_files = true;
+  });
+}
+
+bool Member::has_lost_files() const { return process_ && process_->has_lost_files; }
+
 void Member::stop() {
   if (!process_ || process_->paused) return;
   verdict_.trace("stop", name());

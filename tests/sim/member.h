@@ -86,6 +86,9 @@ class Member {
   void flip_bit();
   /// See Disk::damage_last_commit().
   void damage_last_commit();
+  /// The process notices that its files are gone, unless it is paused or has no state.
+  void lose_files();
+  bool has_lost_files() const;
   /// Hands over, writes a last checkpoint, ends.
   void stop();
   /// The process stands still; what comes for it waits.

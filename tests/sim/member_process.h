@@ -31,6 +31,7 @@ class Member::Process final : public node::Loop,
   node::Node& node() { return node_; }
   Service& service() { return service_; }
   bool paused = false;
+  bool has_lost_files = false;
   raft::DiskSpace space = raft::DiskSpace::kEnough;
   Links links;
 

@@ -199,6 +199,7 @@ const std::vector<SeededBug>& seeded_bugs() {
        kFirstDrillSeed},
       {"repair_keeps_applying", "a damaged member is always ahead of the snapshot that it waits for", 20,
        kFirstDrillSeed},
+      {"withdrawn_member_responds", "a member without its files keeps voting and acknowledging", 200},
       {"refused_snapshot_stays", "a failed transfer leaves its file on the disk", 20, kFirstDrillSeed},
       {"room_report_is_ignored", "a leader keeps copying a checkpoint that does not fit", 20,
        kFirstDrillSeed},
@@ -266,6 +267,18 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"restored_grant_is_delivered", "a waiter receives a token from before the restore", 4000,
        kFirstClientSeed},
       {"unnoticed_grant_is_renewed", "a client that receives no responses keeps its lock", 100,
+       kFirstClientSeed},
+      // the lock pause
+      {"free_lock_is_granted_during_the_pause",
+       "a restored cluster grants a lock that its backup lists as free", 100, kFirstClientSeed},
+      {"mixed_cluster_skips_the_pause",
+       "a cluster that stays below feature level 13 grants locks right after a restore", 4000,
+       kFirstClientSeed},
+      {"pause_ignores_finished_claims", "a backup without claims leads to a pause that is too short", 4000,
+       kFirstClientSeed},
+      {"paused_try_uses_its_sequence", "the retry of a try reports a free lock as held", 200,
+       kFirstClientSeed},
+      {"waiter_is_granted_during_the_pause", "a release passes a lock on right after a restore", 100,
        kFirstClientSeed},
   };
   return all;

@@ -285,7 +285,9 @@ void World::heal() {
     // A majority without a state needs an operator.
     if (member->disk().checkpoint_damage() == Damage::kRows)
       member->disk().set_checkpoint_damage(Damage::kHistory);
-    if (!member->serves()) member->crash();
+    const bool has_no_repair =
+        member->disk().is_checkpoint_unwritable() && member->logged_membership().voters.size() == 1;
+    if (!member->serves() || member->has_lost_files() || has_no_repair) member->crash();
     member->resume();
     if (find(oracle_.membership(), member->id())) member->revive();
     member->start();

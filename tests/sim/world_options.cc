@@ -201,6 +201,14 @@ void draw_cleanup(std::uint64_t seed, WorldOptions& options) {
   options.upgrade_after = options.trouble / 3;
 }
 
+/// Every lock mode meets the pause after a restore.
+void draw_lock_pause(std::uint64_t seed, WorldOptions& options) {
+  if (options.old_cluster == 0 || options.lockers_with_modes.empty()) return;
+  Random random(seed ^ 0x9a05e9a05e);
+  options.node.min_lock_pause = milliseconds(random.between(100, 1000));
+  options.node.max_lock_pause = 2 * options.node.min_lock_pause;
+}
+
 /// A world with a catalog has fewer other clients, so that its time goes to the catalog.
 void draw_catalog(std::uint64_t seed, WorldOptions& options) {
   if (seed < kFirstCatalogSeed || seed > kLastCatalogSeed) return;
@@ -292,12 +300,14 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_cleanup(seed, options);
   draw_catalog(seed, options);
   draw_rules(seed, options);
+  draw_lock_pause(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   options.disk.tears = options.voters > 1 && random.chance(25);
   if (options.disk.tears) options.faults.damaged_commit = 6;
   if (!options.disk.sqlite && random.chance(15)) options.faults.damaged_checkpoint = 6;
   if (options.large_values && random.chance(50))
     options.node.bounds.installation_bytes = random.below(1 << 19);
+  if (random.chance(8)) options.faults.lost_files = 8;
   return options;
 }
 
