@@ -1,11 +1,14 @@
 #include "server/backups.h"
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
+#include "server/memory_backup.h"
 #include "server/start/write_backup.h"
 #include "storage/file_names.h"
 #include "storage/worker.h"
@@ -25,6 +28,15 @@ Error no_space_for_backup() {
           {}};
 }
 
+Error directory_lost() {
+  return {Errc::kUnavailable, "this member has lost its data files during the backup; try again", {}};
+}
+
+Result<node::BackupFile> backup_file_of(std::uint64_t id, const Result<storage::BackupFacts>& facts) {
+  if (!facts) return fail(facts.error());
+  return node::BackupFile{id, facts->size, facts->revision, facts->digest, facts->made};
+}
+
 }  // namespace
 
 /// One of them, and its thread.
@@ -32,6 +44,7 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
  public:
   Backup(storage::Location file, Callback<void(Result<node::BackupFile>)> done)
       : file_(std::move(file)),
+        is_outside_(file_.path.empty()),
         done_(std::move(done)),
         worker_(*this,
                 [](const std::string&) { INVARIANT(false, "what a backup's thread does throws nothing"); },
@@ -41,10 +54,18 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
   ~Backup() override {
     break_off();
     worker_.stop();
-    storage::remove_backup(file_);
+    remove();
   }
 
-  const storage::Location& file() const { return file_; }
+  /// Empty until a backup outside the data directory is made.
+  storage::Location& file() { return file_; }
+  bool is_outside() const { return is_outside_; }
+  void remove() {
+    if (file_.path.empty()) return;
+    storage::remove_backup(file_);
+    std::error_code ignored;
+    if (is_outside_) std::filesystem::remove(std::filesystem::path(file_.path).parent_path(), ignored);
+  }
   void run(Callback<void()> task) { worker_.add(std::move(task)); }
   /// Tells whoever wanted it, once.
   void answer(Result<node::BackupFile> made) {
@@ -54,7 +75,7 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
   void break_off() { is_broken_off_.store(true, std::memory_order_relaxed); }
   bool is_broken_off() const { return is_broken_off_.load(std::memory_order_relaxed); }
 
-  bool is_retried = false;  ///< Thread: the loop's.
+  bool is_from_memory = false;  ///< Thread: the loop's.
 
  private:
   void work(std::deque<Callback<void()>>& tasks) override {
@@ -63,36 +84,46 @@ class Backups::Backup final : private storage::WorkerDuty<Callback<void()>> {
   storage::Maintenance tidy() override { return storage::Maintenance::kAll; }
   void finish() override {}
 
-  const storage::Location file_;
+  storage::Location file_;  // the worker's until the backup is made
+  const bool is_outside_;
   Callback<void(Result<node::BackupFile>)> done_;  // the loop's
   std::atomic<bool> is_broken_off_ = false;
   storage::Worker<Callback<void()>> worker_;  // last: its thread ends before the rest goes
 };
 
 Backups::Backups(node::Node& node, storage::SqliteCheckpointStore& checkpoints,
-                 storage::DataDirectory& directory, const storage::SpaceWatch& space, storage::Poster post)
-    : node_(node), checkpoints_(checkpoints), directory_(directory), space_(space), post_(std::move(post)) {}
+                 storage::DataDirectory& directory, const storage::SpaceWatch& space, storage::Poster post,
+                 std::filesystem::path backup_directory, std::function<std::uint64_t()> spare_memory)
+    : node_(node),
+      checkpoints_(checkpoints),
+      directory_(directory),
+      space_(space),
+      post_(std::move(post)),
+      backup_directory_(std::move(backup_directory)),
+      spare_memory_(std::move(spare_memory)) {}
 
 Backups::~Backups() = default;
 
 void Backups::make(Callback<void(Result<node::BackupFile>)> done) {
   if (stopped_) return done(fail(stopping()));
-  if (backups_.size() >= kMost) {
+  const bool is_lost = directory_.files().has_loss();
+  if (backups_.size() >= kMost && !is_lost) {
     return done(fail(Errc::kOverloaded, "this member is already creating or sending " +
                                             std::to_string(kMost) +
                                             " backups; wait for one to finish, or use another member"));
   }
   const std::uint64_t id = ++last_id_;
-  backups_.emplace(
-      id, std::make_unique<Backup>(directory_.checkpoint(storage::backup_file_name(id)), std::move(done)));
-  checkpoint(id);
+  auto file = is_lost ? storage::Location() : directory_.checkpoint(storage::backup_file_name(id));
+  backups_.emplace(id, std::make_unique<Backup>(std::move(file), std::move(done)));
+  is_lost || checkpoints_.is_unwritable() ? write_from_memory(id) : checkpoint(id);
 }
 
 void Backups::checkpoint(std::uint64_t id) {
   if (checkpoints_.stopped()) return;
   node_.write_checkpoint(lifetime_.guard([this, id](const Result<void>& written) {
     if (stopped_) return;
-    written ? pin(id) : made(id, fail(no_space_for_backup()));
+    if (written) return pin(id);
+    made(id, fail(written.error().code == Errc::kDiskFull ? no_space_for_backup() : written.error()));
   }));
 }
 
@@ -107,25 +138,47 @@ void Backups::pin(std::uint64_t id) {
 void Backups::write(std::uint64_t id, storage::SnapshotCopies::Pin pin) {
   Backup& backup = *backups_.at(id);
   const auto go_on = [this, &backup, pin]() -> Result<void> {
-    if (backup.is_broken_off()) return fail(stopping());
-    if (pin->is_revoked) return fail(storage::checkpoint_unavailable());
-    if (space_.has_room_for_backups()) return {};
-    return fail(no_space_for_backup());
+    return pin->is_revoked ? fail(storage::checkpoint_unavailable()) : may_continue(backup);
   };
   auto written = lifetime_.guard([this, id, pin](Result<node::BackupFile> file) {
     if (!checkpoints_.stopped()) checkpoints_.unpin(pin);
     made(id, std::move(file));
   });
   backup.run([&backup, id, pin, go_on, post = post_, written = std::move(written)]() mutable {
-    const auto facts = write_backup({pin->path, "", nullptr}, backup.file(), go_on);
-    Result<node::BackupFile> file = fail(storage::checkpoint_unavailable());
-    if (facts) {
-      file = node::BackupFile{id, facts->size, facts->revision, facts->digest, facts->made};
-    } else if (!pin->is_revoked) {  // a file that changes while it is read looks damaged
-      file = fail(facts.error());
-    }
+    auto file = backup_file_of(id, write_backup({pin->path, "", nullptr}, backup.file(), go_on));
+    // A file that changes while it is read looks damaged.
+    if (!file && pin->is_revoked) file = fail(storage::checkpoint_unavailable());
     post([written = std::move(written), file = std::move(file)]() mutable { written(std::move(file)); });
   });
+}
+
+void Backups::write_from_memory(std::uint64_t id) {
+  // The memory plan has room for one copy of the state.
+  if (std::ranges::any_of(backups_, [](const auto& other) { return other.second->is_from_memory; })) {
+    return made(id, fail(Errc::kOverloaded,
+                         "this member is already creating or sending a backup; wait for it to finish"));
+  }
+  Backup& backup = *backups_.at(id);
+  backup.is_from_memory = true;
+  auto written = lifetime_.guard([this, id](Result<node::BackupFile> file) { made(id, std::move(file)); });
+  backup.run([this, &backup, id, source = MemoryBackup(node_.machine(), spare_memory_()),
+              written = std::move(written)]() mutable {
+    const auto go_on = [this, &backup] { return may_continue(backup); };
+    const auto facts = backup.is_outside()
+                           ? source.write_outside(directory_.path(), backup_directory_, backup.file(), go_on)
+                           : source.write(backup.file(), go_on);
+    post_([written = std::move(written), file = backup_file_of(id, facts)]() mutable {
+      written(std::move(file));
+    });
+  });
+}
+
+Result<void> Backups::may_continue(const Backup& backup) const {
+  if (backup.is_broken_off()) return fail(stopping());
+  if (backup.is_outside()) return {};
+  if (directory_.files().find_loss()) return fail(directory_lost());
+  if (!space_.has_room_for_backups()) return fail(no_space_for_backup());
+  return {};
 }
 
 std::string Backups::path(std::uint64_t id) const { return backups_.at(id)->file().path; }
@@ -133,11 +186,11 @@ std::string Backups::path(std::uint64_t id) const { return backups_.at(id)->file
 void Backups::made(std::uint64_t id, Result<node::BackupFile> file) {
   const auto found = backups_.find(id);
   if (file) return found->second->answer(std::move(file));
-  if (file.error().code == Errc::kCorrupt && !stopped_ && !std::exchange(found->second->is_retried, true)) {
-    // Once the store knows of the damage, the next checkpoint writes rows that do not depend on the history.
-    return checkpoints_.verify([post = post_, again = lifetime_.guard([this, id] {
-      checkpoint(id);
-    })](storage::CheckpointFiles&, const Result<void>&) mutable { post(std::move(again)); });
+  if (file.error().code == Errc::kCorrupt && !stopped_ && !found->second->is_from_memory) {
+    // The store may not know of the damage yet.
+    if (!checkpoints_.is_damaged())
+      checkpoints_.verify([](storage::CheckpointFiles&, const Result<void>&) {});
+    return write_from_memory(id);
   }
   const auto failed = std::move(found->second);
   backups_.erase(found);
@@ -165,9 +218,15 @@ void Backups::release(std::uint64_t id) {
   if (found == backups_.end()) return;
   Backup& backup = *found->second;
   backup.run([&backup, post = post_, gone = lifetime_.guard([this, id] { backups_.erase(id); })]() mutable {
-    storage::remove_backup(backup.file());
+    backup.remove();
     post(std::move(gone));
   });
+}
+
+void Backups::abandon_directory() {
+  for (const auto& [id, backup] : backups_) {
+    if (!backup->is_from_memory) backup->answer(fail(directory_lost()));
+  }
 }
 
 void Backups::stop() {

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -21,15 +23,17 @@ namespace holdfast::server {
 ///     --release--> gone
 ///       the node                 the checkpoint's thread     the backup's thread
 ///
-/// None is made where it would leave little space on the disk. Thread: the loop's.
+/// None is made where it would leave little space on the disk. If the checkpoint is damaged or gone, the rows
+/// come from a MemoryBackup. Thread: the loop's.
 class Backups final : public node::Backups {
  public:
   /// At a time, made or being made.
   static constexpr std::size_t kMost = 2;
 
-  /// All of these outlive it.
+  /// The references outlive it. See MemoryBackup for the last two parameters.
   Backups(node::Node& node, storage::SqliteCheckpointStore& checkpoints, storage::DataDirectory& directory,
-          const storage::SpaceWatch& space, storage::Poster post);
+          const storage::SpaceWatch& space, storage::Poster post, std::filesystem::path backup_directory,
+          std::function<std::uint64_t()> spare_memory);
   /// Removes what there is.
   ~Backups() override;
 
@@ -39,6 +43,8 @@ class Backups final : public node::Backups {
   void release(std::uint64_t id) override;
   /// Fails those that are not made yet, and makes none from now on.
   void stop();
+  /// Fails the backups that wait for the data directory, which is lost.
+  void abandon_directory();
 
   /// The file of a backup that is made and not yet released.
   std::string path(std::uint64_t id) const;
@@ -48,6 +54,9 @@ class Backups final : public node::Backups {
   void checkpoint(std::uint64_t id);
   void pin(std::uint64_t id);
   void write(std::uint64_t id, storage::SnapshotCopies::Pin pin);
+  void write_from_memory(std::uint64_t id);
+  /// Thread: any.
+  Result<void> may_continue(const Backup& backup) const;
   void made(std::uint64_t id, Result<node::BackupFile> file);
 
   // Constant after construction.
@@ -56,6 +65,8 @@ class Backups final : public node::Backups {
   storage::DataDirectory& directory_;
   const storage::SpaceWatch& space_;
   const storage::Poster post_;
+  const std::filesystem::path backup_directory_;
+  const std::function<std::uint64_t()> spare_memory_;
 
   // The loop's.
   bool stopped_ = false;

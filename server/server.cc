@@ -232,9 +232,7 @@ void Server::add_callbacks(node::Options& node_options) {
   node_options.busy_until = [this](Instant now) {
     return api_server_ ? api_server_->protocols().overload.busy_until(now) : now;
   };
-  node_options.spare_memory = [this] {
-    return client_monitor_ ? spare_bytes(memory_, client_monitor_->memory_in_use()) : UINT64_MAX;
-  };
+  node_options.spare_memory = [this] { return spare_memory(); };
   node_options.outdated = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.diverged = [this](const Error&) { logging_.exit(kCannotRun); };
   node_options.state_differs = [this](const Error& error) { give_up_state(error); };
@@ -242,8 +240,13 @@ void Server::add_callbacks(node::Options& node_options) {
   node_options.reload = [this](Instant repair_not_before) { reload(repair_not_before); };
 }
 
+std::uint64_t Server::spare_memory() const {
+  return client_monitor_ ? spare_bytes(memory_, client_monitor_->memory_in_use()) : UINT64_MAX;
+}
+
 void Server::make_api_server() {
-  backups_ = std::make_unique<Backups>(*node_, *disk_.checkpoint, *disk_.directory, *disk_.space, poster());
+  backups_ = std::make_unique<Backups>(*node_, *disk_.checkpoint, *disk_.directory, *disk_.space, poster(),
+                                       options_.backups.directory, [this] { return spare_memory(); });
   const auto storage_use = [this] {
     const node::StorageUse log = disk_.log->use();
     const node::StorageUse checkpoint = disk_.checkpoint->use();
@@ -436,7 +439,7 @@ void Server::accept_page_reader(net::Socket socket) {
 
 void Server::tell_when_ready() {
   node_->when_leader_known(kWaitForLeader, [this](Result<node::LeaderInfo> leader) {
-    if (stopping_) return;
+    if (stopping_ || is_withdrawn_) return;
     if (!leader) {
       logging_.write(LogLevel::kWarn, "no_leader", {{"name", name()}, {"error", leader.error().message}});
       return loop_.post([this] { tell_when_ready(); });

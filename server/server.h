@@ -115,10 +115,14 @@ class Server final : private kj::TaskSet::ErrorHandler {
   void log_ready(const std::string& leader, Instant deadline);
   /// Until a joining member is ready, periodically logs the voters that it has no connection to.
   void log_missing_voters(milliseconds delay);
+  /// The state in memory may be the last copy, so only the operator ends the process afterwards.
+  void withdraw(const std::string& loss);
+  bool may_end_itself() const { return !stopping_ && !disk_.directory->files().has_loss(); }
+  std::uint64_t spare_memory() const;
   /// Ends the process at once: readers here would get wrong answers.
   [[noreturn]] void give_up_state(const Error& error);
   /// Marks the data directory and exits immediately, so that the copy promises nothing more.
-  [[noreturn]] void exit_as_copy(const std::string& peer);
+  void exit_as_copy(const std::string& peer);
   [[noreturn]] void exit_unrepaired(const Error& error);
   void reload(Instant repair_not_before);
   void peer_refused(MemberId member, const std::string& reason);
@@ -146,6 +150,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   bool stopping_ = false;
   bool displaced_ = false;  // as far as one member knows; see displaced()
   bool refused_ = false;    // by a majority, as far as this member knows who votes; see peer_refused()
+  bool is_withdrawn_ = false;
   bool finishing_ = false;
   bool cut_short_ = false;
   Restart restart_;              // for the next server
@@ -156,6 +161,7 @@ class Server final : private kj::TaskSet::ErrorHandler {
   Refusals refusals_;
   std::set<MemberId> connected_;
   NodeLoop node_loop_;
+  node::Lifetime lifetime_;  // the threads of disk_ use it
   Disk disk_;
   raft::PeerInfo info_;  // from make_node() on
   std::unique_ptr<peer::Transport> transport_;

@@ -46,10 +46,26 @@ std::string Server::with_usable_advice(std::string message) const {
 
 storage::FatalHandler Server::fatal_handler() {
   return [this](const std::string& message) {
+    // Any operation can be the first to fail without the directory. An empty state is not worth keeping.
+    if (const auto loss = started_ && !damage_ ? disk_.directory->files().find_loss() : std::nullopt)
+      return loop_.post(lifetime_.guard([this, loss] { withdraw(*loss); }));
     logging_.write(LogLevel::kError, "storage_failed", {{"error", with_usable_advice(message)}});
     // At once, whatever else is under way: nothing further may be promised.
     logging_.exit(kDiskFailed);
   };
+}
+
+void Server::withdraw(const std::string& loss) {
+  if (std::exchange(is_withdrawn_, true)) return;
+  const std::string reason =
+      "has stopped serving, because " + loss +
+      ". Its memory may be the last copy of the data, so before you stop it, run 'holdfast --endpoints " +
+      client_endpoint_ +
+      " snapshot save --serializable FILE'. Then follow \"Data files were deleted\" in the runbook";
+  logging_.write(LogLevel::kError, "files_lost", {{"name", name()}, {"error", "this member " + reason}});
+  probes_.reset();
+  node_->withdraw(reason);
+  backups_->abandon_directory();
 }
 
 void Server::give_up_state(const Error& error) {
@@ -76,6 +92,7 @@ void Server::exit_unrepaired(const Error& error) {
 }
 
 void Server::exit_as_copy(const std::string& peer) {
+  if (disk_.directory->files().find_loss()) return;  // see withdraw()
   const auto marked = mark_as_copy(*disk_.directory, disk_.identity);
   logging_.write(LogLevel::kError, "proven_copy",
                  {{"name", name()},
@@ -89,7 +106,7 @@ void Server::exit_as_copy(const std::string& peer) {
 /// moments. Until then this member waits, for it founds nothing without the one that said so; one that is
 /// alone would not wait.
 void Server::displaced(const std::string& peer, const std::string& data_id) {
-  if (stopping_ || std::exchange(displaced_, true)) return;
+  if (!may_end_itself() || std::exchange(displaced_, true)) return;
   if (node_->membership().voters.size() == 1) return end_displaced(peer, data_id);
   tasks_.add(loop_.timer().afterDelay(net::to_kj(kTakenInWithin)).then([this, peer, data_id] {
     displaced_ = false;
@@ -118,7 +135,7 @@ void Server::peer_refused(MemberId member, const std::string& reason) {
   // They may lag, or have been removed themselves: then the leader takes this member in within moments.
   tasks_.add(loop_.timer().afterDelay(net::to_kj(kTakenInWithin)).then([this, reason, is_unwanted] {
     refused_ = false;
-    if (stopping_ || !is_unwanted()) return;
+    if (!may_end_itself() || !is_unwanted()) return;
     stopping_ = true;
     tell_refused(reason);
     end(kCannotRun);

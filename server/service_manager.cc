@@ -102,6 +102,7 @@ void StatusReport::look() {
 }
 
 std::string StatusReport::status() const {
+  if (node_.is_stopping()) return node_.stopping_error().message;
   std::string awaited;
   for (const std::string& name : node_.awaited_founders()) awaited += (awaited.empty() ? "" : ", ") + name;
   if (!awaited.empty()) return "bootstrapping, waiting for " + awaited;

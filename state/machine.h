@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -38,6 +39,9 @@ struct Applied {
   /// it made of the rest would differ from the others' state.
   std::optional<Error> not_understood;
 };
+
+/// Passes rows to its argument until that fails. Can be called repeatedly. Thread: any.
+using RowSource = std::function<Result<void>(const std::function<Result<void>(RowChange)>&)>;
 
 class Machine {
  public:
@@ -156,6 +160,10 @@ class Machine {
   bool trim_history();
   /// Rows changed since the last freeze(), and changes that the rows of the configuration lack.
   std::size_t rows_pending() const;
+
+  /// The current state as the rows of a complete checkpoint that needs no history. Later commands do not
+  /// affect the result. Keys and values are shared with this machine, and the other tables are copied.
+  RowSource copy_rows() const;
 
   /// Builds a machine from a checkpoint: from its rows, in any order, then its history from history_wanted()
   /// on, in order, then finish_loading(); applied() is then the index that freeze() returned. No rows at all

@@ -65,6 +65,54 @@ void append(std::vector<RowChange>& rows, std::size_t table, std::vector<Taken> 
   for (auto& [key, value] : taken) rows.push_back(row_change(table, std::move(key), value));
 }
 
+/// A row takes more memory than its record, so each row is encoded only when it is needed.
+template <typename Record, typename Encode>
+RowSource source_of(std::vector<Record> records, Encode encode) {
+  return [records = std::move(records), encode](const auto& add) -> Result<void> {
+    for (const Record& record : records) {
+      if (auto added = add(encode(record)); !added) return added;
+    }
+    return {};
+  };
+}
+
+template <typename Key, typename Value>
+RowSource copy_table(std::size_t table, std::vector<std::pair<Key, std::optional<Value>>> rows) {
+  return source_of(std::move(rows),
+                   [table](const auto& row) { return row_change(table, row.first, row.second); });
+}
+
+template <typename Key, typename Value>
+RowSource copy_table(std::size_t table, const std::map<Key, Value, std::less<>>& rows) {
+  return copy_table(table, std::vector<std::pair<Key, std::optional<Value>>>(rows.begin(), rows.end()));
+}
+
+RowSource copy_keys(const config::ConfigTable& config) {
+  std::vector<config::KeyValue> keys;
+  keys.reserve(config.all().size());
+  for (const auto& [key, row] : config.all()) keys.push_back(row.now);
+  return source_of(std::move(keys), [](const config::KeyValue& key) {
+    RowChange row = row_change(kConfigTable, std::string(key.key()), std::optional(key));
+    if (key.value_id() != 0) row.value = {key.value_id(), key.shared_value()};
+    return row;
+  });
+}
+
+void copy_claims(const lock::LockTable& locks, std::vector<RowSource>& copies) {
+  std::vector<ChangedRows<lock::ClaimKey, lock::Holder>::Taken> holders;
+  std::vector<ChangedRows<lock::ClaimKey, lock::Waiter>::Taken> waiters;
+  for (const auto& [name, claims] : locks.all()) {
+    for (const auto* part : {&claims.holders, &claims.lost}) {
+      for (const auto& [token, holder] : *part)
+        holders.emplace_back(lock::ClaimKey(name, token.value()), holder);
+    }
+    for (const auto& [ticket, waiter] : claims.queue.waiters())
+      waiters.emplace_back(lock::ClaimKey(name, ticket), waiter);
+  }
+  copies.push_back(copy_table(kLockHoldersTable, std::move(holders)));
+  copies.push_back(copy_table(kLockWaitersTable, std::move(waiters)));
+}
+
 void load_registry(registry::RegistryTable& registry, std::size_t table, RowReader& read) {
   std::string service = read.text();
   std::string id = read.text();
@@ -309,6 +357,39 @@ std::vector<RowChange> Machine::Impl::take_rows(std::size_t most) {
   append(rows, kPastHoldersTable, locks.past().take(left()));
   for_each_tracked_table(*this, [&](std::size_t id, auto& table) { append(rows, id, table.take(left())); });
   return rows;
+}
+
+RowSource Machine::Impl::copy_rows() {
+  std::vector<RowSource> copies;
+  const auto copy = [&](std::size_t table, const auto& rows) { copies.push_back(copy_table(table, rows)); };
+  Meta numbers = meta();
+  numbers["config_rows_revision"] = revision.value();
+  copy(kMetaTable, numbers);
+  copy(kLeasesTable, leases.all());
+  copies.push_back(copy_keys(config));
+  copy(kInstancesTable, registry.all());
+  copy_claims(locks, copies);
+  copy(kSessionsTable, sessions.all());
+  copy(kOutcomesTable, sessions.outcomes());
+  copy(kMembersTable, members);
+  copy(kMemberLevelsTable, member_levels);
+  copy(kEpochsTable, epochs.all());
+  copy(kHistoryMarksTable, history_marks.all());
+  copy(kMaintenanceTable, registry.marks().flags());
+  copy(kDeparturesTable, registry.marks().departures());
+  copy(kUsersTable, auth.users());
+  copy(kRolesTable, auth.roles());
+  copy(kTokensTable, auth.tokens());
+  copy(kLockRunsTable, locks.runs().all());
+  copy(kPastHoldersTable, locks.past().all());
+  for_each_tracked_table(*this, [&](std::size_t id, const auto& table) { copy(id, table.all()); });
+  INVARIANT(copies.size() == table_descriptions().size(), "every table is copied");
+  return [copies = std::move(copies)](const auto& add) -> Result<void> {
+    for (const RowSource& table : copies) {
+      if (auto added = table(add); !added) return added;
+    }
+    return {};
+  };
 }
 
 /// Each key is read in its own statement, because the arguments of a call are evaluated in any order.

@@ -37,6 +37,7 @@ class Machine::Impl : public Tables {
   Index freeze(Revision first_read);
   void put_back(std::vector<RowChange> rows);
   std::vector<RowChange> take_rows(std::size_t most);
+  RowSource copy_rows();
   Result<void> load(std::size_t table, const Row& row);
   Revision history_wanted() const;
   Result<void> load_history(const Blob& pack);

@@ -57,6 +57,7 @@ bool Machine::is_walking_config() const {
 }
 Index Machine::freeze(Revision first_read) { return impl_->freeze(first_read); }
 void Machine::put_back(std::vector<RowChange> rows) { impl_->put_back(std::move(rows)); }
+RowSource Machine::copy_rows() const { return impl_->copy_rows(); }
 std::vector<RowChange> Machine::take_rows(std::size_t most) { return impl_->take_rows(most); }
 std::vector<HistoryPack> Machine::take_history(std::size_t most_packs) {
   return impl_->history.take(most_packs);

@@ -9,6 +9,7 @@
 #include "storage/file_names.h"
 #include "storage/files.h"
 #include "storage/sqlite/database.h"
+#include "storage/watched_files.h"
 
 namespace holdfast::storage {
 
@@ -69,7 +70,7 @@ class DataDirectory {
   DataDirectory(std::filesystem::path path, int lock);
 
   const std::filesystem::path path_;
-  SystemFiles files_;
+  WatchedFiles files_;
   const int lock_;  // a file descriptor; closing it gives the lock back
 };
 

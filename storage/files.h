@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,7 +25,7 @@ class File {
   virtual void sync() = 0;
 };
 
-/// The files of a directory. Stateless. Thread: any. Every call may throw StorageFailure.
+/// The files of a directory. Thread: any. Every call may throw StorageFailure.
 class Files {
  public:
   virtual ~Files() = default;
@@ -46,10 +47,19 @@ class Files {
   /// Bytes of the file system that holds it: all of them, and those that this process may still write.
   virtual std::uint64_t total_bytes(const std::string& directory) = 0;
   virtual std::uint64_t free_bytes(const std::string& directory) = 0;
+
+  // Only WatchedFiles implements the following functions, which never throw.
+
+  /// Expects an open database and its write-ahead log to stay at their paths while the result exists.
+  virtual std::shared_ptr<void> watch(const std::string& /*database*/) { return nullptr; }
+  /// Checks the watched files. Returns: what happened to the first file that was lost. A loss is permanent.
+  virtual std::optional<std::string> find_loss() { return std::nullopt; }
+  /// Whether a check has found a loss. Makes no system call.
+  virtual bool has_loss() const { return false; }
 };
 
 /// Those of the operating system.
-class SystemFiles final : public Files {
+class SystemFiles : public Files {
  public:
   std::unique_ptr<File> create(const std::string& path) override;
   std::unique_ptr<File> open(const std::string& path) override;

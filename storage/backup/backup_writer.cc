@@ -143,15 +143,24 @@ Result<void> copy_values(const BackupOptions& options, CheckpointDatabase& check
 }
 
 Result<void> copy_checkpoint(const BackupOptions& options, BackupContent& content) {
-  if (auto allowed = options.go_on(); !allowed) return allowed;
   const std::unique_ptr<CheckpointDatabase> checkpoint = open_source(options);
   if (auto copied = copy_rows(options, *checkpoint, content); !copied) return copied;
   return copy_values(options, *checkpoint);
 }
 
-Result<BackupFacts> write_whole(const BackupOptions& options, BackupContent& content) {
+Result<void> add_rows(const BackupOptions& options, Index applied,
+                      const std::function<Result<void>(const AddRow&)>& produce) {
+  Target target(options);
+  auto written = produce([&target](RowChange row) { return target.add(std::move(row)); });
+  if (written) written = target.flush(applied);
+  if (written) target.finish();
+  return written;
+}
+
+Result<BackupFacts> write_whole(const BackupOptions& options, const std::function<Result<void>()>& fill) {
   try {
-    if (auto copied = copy_checkpoint(options, content); !copied) return fail(copied.error());
+    if (auto allowed = options.go_on(); !allowed) return fail(allowed.error());
+    if (auto filled = fill(); !filled) return fail(filled.error());
     seal_backup(options.backup);
     return read_backup(options.backup.path);
   } catch (const DiskFull&) {
@@ -163,26 +172,29 @@ Result<BackupFacts> write_whole(const BackupOptions& options, BackupContent& con
   }
 }
 
+Result<BackupFacts> write_or_remove(const BackupOptions& options, const std::function<Result<void>()>& fill) {
+  remove_backup(options.backup);  // a crash may have left its write-ahead log alone
+  Result<BackupFacts> facts = write_whole(options, fill);
+  if (!facts) remove_backup(options.backup);
+  return facts;
+}
+
 }  // namespace
 
 Result<BackupFacts> write_backup(const BackupOptions& options, BackupContent& content) {
-  remove_backup(options.backup);  // a crash may have left its write-ahead log alone
-  Result<BackupFacts> facts = write_whole(options, content);
-  if (!facts) remove_backup(options.backup);
-  return facts;
+  return write_or_remove(options, [&] { return copy_checkpoint(options, content); });
+}
+
+Result<BackupFacts> write_backup(const BackupOptions& options, Index applied,
+                                 const std::function<Result<void>(const AddRow&)>& produce) {
+  return write_or_remove(options, [&] { return add_rows(options, applied, produce); });
 }
 
 Result<void> write_rows(const Location& checkpoint, const std::vector<TableDescription>& tables,
                         Index applied, const std::function<Result<void>(const AddRow&)>& produce) {
   const BackupOptions options{{}, kNobody, checkpoint, tables, [] { return Result<void>(); }};
   try {
-    {
-      Target target(options);
-      auto written = produce([&target](RowChange row) { return target.add(std::move(row)); });
-      if (written) written = target.flush(applied);
-      if (!written) return written;
-      target.finish();
-    }
+    if (auto written = add_rows(options, applied, produce); !written) return written;
     SystemFiles system_files;
     Files& files = checkpoint.files != nullptr ? *checkpoint.files : system_files;
     files.sync_directory(std::filesystem::path(checkpoint.path).parent_path().string());

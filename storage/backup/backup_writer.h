@@ -41,6 +41,10 @@ Result<BackupFacts> write_backup(const BackupOptions& options, BackupContent& co
 
 using AddRow = std::function<Result<void>(RowChange)>;
 
+/// As above, for the rows that `produce` adds. Ignores BackupOptions::checkpoint.
+Result<BackupFacts> write_backup(const BackupOptions& options, Index applied,
+                                 const std::function<Result<void>(const AddRow&)>& produce);
+
 /// Adds rows to a checkpoint that no data directory owns yet, and creates the checkpoint if it is missing.
 /// Durable when it returns, with its name. After an error or a crash, the file must be discarded.
 /// Errors: those of `produce`; kStorage.

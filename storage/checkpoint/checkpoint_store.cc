@@ -42,6 +42,7 @@ SqliteCheckpointStore::SqliteCheckpointStore(CheckpointStoreOptions options)
           IncomingSnapshot(files(), directory_of(options_.location), options_.location.vfs, options_.tables,
                            options_.data_id),
           nullptr},
+      watch_(files().watch(on_.checkpoint->path())),
       worker_(*this, options_.fatal, options_.runner) {
   leave_room_for_log();
   count_use();
@@ -290,6 +291,7 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
   forget_attempts();
   on_.checkpoint->abandon();
   const std::string before = name_of(*on_.checkpoint);
+  watch_ = files().watch(on_.next->path());
   on_.checkpoint = std::move(on_.next);
   maintenance_ = {};
   is_unwritable_ = false;
@@ -300,7 +302,7 @@ void SqliteCheckpointStore::accept(CheckpointReplacement& replacement) {
 }
 
 void SqliteCheckpointStore::advance() {
-  if (is_unwritable_) return steps_.clear();
+  if (is_unwritable_ || files().has_loss()) return steps_.clear();
   try {
     while (steps_done_ < steps_.size()) {
       const auto is_commit = [](const auto& step) { return std::holds_alternative<CheckpointCommit>(step); };
@@ -379,6 +381,7 @@ bool SqliteCheckpointStore::met_full_disk() {
 }
 
 Maintenance SqliteCheckpointStore::tidy() {
+  if (files().has_loss()) return Maintenance::kAll;  // the history can still be read
   if (!has_more_) ++looks_since_work_;
   const Maintenance maintained = maintain();
   // What waits for space waits for what makes some.
@@ -505,7 +508,8 @@ void SqliteCheckpointStore::finish() {
   on_.copies.revoke_pin();
   on_.checkpoint->abandon();
   try {
-    on_.checkpoint->checkpoint_wal(WalCheckpoint::kTruncate);
+    // A copy that has replaced the database file needs the write-ahead log.
+    on_.checkpoint->checkpoint_wal(files().has_loss() ? WalCheckpoint::kPassive : WalCheckpoint::kTruncate);
   } catch (const DiskFull&) {
     if (options_.space == nullptr) throw;
   }

@@ -199,6 +199,7 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
 
   // The owner's until start(), then the checkpoint thread's.
   CheckpointFiles on_;
+  std::shared_ptr<void> watch_;  // see Files::watch()
   // Slices and commits that are not durable yet, in order, and how many of the first are in the transaction.
   std::deque<std::variant<CheckpointWrite, CheckpointCommit>> steps_;
   std::size_t steps_done_ = 0;

@@ -31,6 +31,8 @@ Result<std::unique_ptr<SqliteLogStore>> SqliteLogStore::open(LogStoreOptions opt
 SqliteLogStore::SqliteLogStore(LogStoreOptions options)
     : options_(std::move(options)),
       database_(options_.location),
+      watch_(options_.location.files != nullptr ? options_.location.files->watch(options_.location.path)
+                                                : nullptr),
       unwatched_(options_.unwatched_bytes),
       random_(options_.seed),
       checkpoint_at_(random_.between(options_.wal_checkpoint_bytes / 2, options_.wal_checkpoint_bytes)),
@@ -205,6 +207,8 @@ bool SqliteLogStore::make_room() {
 }
 
 Maintenance SqliteLogStore::tidy() {
+  const Instant now = options_.clock ? options_.clock() : Instant();
+  if (now >= next_file_check_) check_files(now);
   const bool retried = std::exchange(stalled_, false);
   if (retried) advance();
   if (stalled_) return Maintenance::kPollLater;
@@ -215,7 +219,6 @@ Maintenance SqliteLogStore::tidy() {
   }
   const bool at_rest = looks_since_work_ > 0;
   // Light traffic neither rests nor writes many bytes.
-  const Instant now = options_.clock ? options_.clock() : Instant();
   bool is_short = false;
   if (retried || at_rest || now >= next_space_check_ || unwatched_ >= options_.unwatched_bytes ||
       options_.space->has_news()) {
@@ -270,6 +273,16 @@ bool SqliteLogStore::shrink(bool is_quiet) {
   }
   count_use();
   return has_more;
+}
+
+/// Also checks the files of the checkpoint, whose thread can be busy for a long time.
+void SqliteLogStore::check_files(Instant now) {
+  next_file_check_ = now + kAskAgain;
+  const auto loss = watch_ ? options_.location.files->find_loss() : std::nullopt;
+  if (!loss) return;
+  // If only the write-ahead log is gone, a restart would silently forget its entries and votes.
+  database_.checkpoint_wal(WalCheckpoint::kPassive);
+  throw StorageFailure(Errc::kStorage, *loss);
 }
 
 void SqliteLogStore::verify_if_due() {

@@ -137,6 +137,7 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   void checkpoint_wal_if_due();
   bool checkpoint_wal(WalCheckpoint mode);
   bool shrink(bool is_quiet);
+  void check_files(Instant now);
   void verify_if_due();
   void count_use();
   void carry_out(const LogWrite& write);
@@ -148,6 +149,8 @@ class SqliteLogStore final : public node::LogStore, private WorkerDuty<LogJob> {
   const LogStoreOptions options_;
   // The owner's until start(), then the log thread's.
   LogDatabase database_;
+  std::shared_ptr<void> watch_;  // see Files::watch()
+  Instant next_file_check_;
   std::deque<LogJob> jobs_;  // not durable yet
   bool stalled_ = false;     // by a full disk
   int looks_since_work_ = 0;
