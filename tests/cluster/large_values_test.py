@@ -253,13 +253,30 @@ class DamagedRows(unittest.TestCase):
             cluster.start("n1")
             self.check_repaired(cluster)
 
-    def test_a_single_node_that_cannot_write_its_checkpoint_exits(self):
-        with Cluster(members=1, options=("--checkpoint-interval", "1s")) as cluster:
+    def save_and_restore(self, cluster: Cluster) -> None:
+        expected = cluster.ok("get", "", "--prefix")["entries"]
+        cluster.ok("snapshot", "save", cluster.dir / "backup")
+        cluster.await_log("n1", "event=storage_damaged")
+        cluster.ok("put", "after", "the backup")
+        with Cluster(members=1, options=("--restore", cluster.dir / "backup")) as restored:
+            self.assertEqual(restored.ok("get", "", "--prefix")["entries"], expected)
+
+    def test_a_single_node_that_cannot_write_its_checkpoint_accepts_writes_and_saves_a_backup(self) -> None:
+        with Cluster(members=1) as cluster:
             self.damage_list_of_replaced_values(cluster)
             restart(cluster)
-            cluster.run("put", "large", "new" * 1000)
-            self.assertEqual(cluster.servers["n1"].wait(30), 74)
-            self.assertIn("the file is damaged", cluster.log("n1"))
+            cluster.ok("put", "large", "new" * 1000)
+            self.save_and_restore(cluster)
+            restart(cluster, signal.SIGKILL)
+            self.assertEqual(cluster.ok("get", "after")["entries"][0]["value"], "the backup")
+
+    def test_a_single_node_with_a_damaged_table_saves_a_backup_from_memory(self) -> None:
+        with Cluster(members=1) as cluster:
+            database = self.fill_and_stop(cluster)
+            page = self.root_page(database, "config")
+            restart(cluster)
+            self.zero(database, page)
+            self.save_and_restore(cluster)
 
     def test_a_single_node_that_cannot_load_its_checkpoint_exits(self):
         with Cluster(members=1) as cluster:

@@ -182,6 +182,19 @@ TEST_CASE("a member without a usable checkpoint waits for disk space instead of 
   CHECK(member.exits == 0);
 }
 
+TEST_CASE_METHOD(DamagedFollower,
+                 "a member that loses its files during a repair applies its entries and stays") {
+  checkpoints.unwritable = true;
+  answer(seconds(2), Step::kGranted);
+  REQUIRE_FALSE(applies());
+  node.withdraw("has no files");
+  CHECK(node.machine().applied() == node.status().last);
+  transport.sent.clear();
+  pass(node, seconds(100));
+  CHECK(transport.sent.empty());
+  CHECK(exits == 0);
+}
+
 TEST_CASE("a member without a usable checkpoint exits only when no repair is in sight") {
   const bool lacks_state = GENERATE(false, true);
   DamagedFollower member(lacks_state);

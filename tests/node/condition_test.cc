@@ -93,6 +93,13 @@ const std::vector<Case> kCases = {
      [](Facts& facts) { facts.disputed = true; },
      {"state_disputed"},
      "no majority"},
+    {"lost files, which explain all other conditions",
+     [](Facts& facts) {
+       facts.stopping = true;
+       facts.withdrawal = "has no files";
+     },
+     {"files_lost"},
+     "has no files"},
     {"a checkpoint that does not fit",
      [](Facts& facts) {
        facts.space = {raft::DiskSpace::kLow, 100 << 20, 64 << 20};

@@ -135,3 +135,25 @@ TEST_CASE("a history that lacks the newest changes makes no backup") {
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Errc::kCorrupt);
 }
+
+TEST_CASE("copied rows contain the whole state, need no history and ignore later commands") {
+  Machine machine;
+  Machine expected;
+  RandomCommands commands(GENERATE(1U, 2U, 3U), false);
+  for (int i = 0; i < 1200; ++i) {
+    const Blob command = encode(commands.next(machine)).value();
+    for (Machine* each : {&machine, &expected}) each->apply(each->applied().next(), command);
+  }
+  const RowSource rows = machine.copy_rows();
+  for (int i = 0; i < 300; ++i)
+    machine.apply(machine.applied().next(), encode(commands.next(machine)).value());
+
+  CheckpointDisk disk;
+  REQUIRE(rows([&](const RowChange& row) {
+    disk.write({row});
+    return Result<void>();
+  }));
+  Machine loaded;
+  disk.load_into(loaded);
+  check_equal(expected, loaded);
+}
