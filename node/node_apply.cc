@@ -166,8 +166,8 @@ void Node::Impl::diverged() {
                     "the data directory is an older copy from when this member was the only voter. The "
                     "cluster now has other voters, but this member acted as the leader on its own, so the "
                     "writes that it accepted are not in the cluster. Restart it, and it will follow the "
-                    "other members. If it exits with this error again, run holdfast member remove " +
-                        options_.name + " and holdfast member add, then start it with --join and --rejoin"};
+                    "other members. If it exits with this error again, follow \"Replace a lost disk\" in "
+                    "docs/operating/deploying.md"};
   ports_.logging.write(LogLevel::kError, "older_copy_has_led", {{"error", error.message}});
   halt(options_.diverged, error);
 }

@@ -44,10 +44,11 @@ etcd_mode::Variables all_variables() {
 
 void log_ignored_settings(const Parsed& parsed, LogSink& logging) {
   if (parsed.ignored_settings.empty()) return;
-  logging.write(LogLevel::kWarn, "etcd_settings_ignored",
-                {{"settings", joined(parsed.ignored_settings, ", ")},
-                 {"explanation", parsed.is_etcd_mode ? "these settings have no effect on this member"
-                                                     : "only \"holdfastd etcd\" reads etcd's variables"}});
+  logging.write(
+      LogLevel::kWarn, "etcd_settings_ignored",
+      {{"settings", joined(parsed.ignored_settings, ", ")},
+       {"explanation", parsed.options.is_etcd_mode ? "these settings have no effect on this member"
+                                                   : "only \"holdfastd etcd\" reads etcd's variables"}});
 }
 
 /// One line on stderr, for people or for what collects the log.
@@ -190,7 +191,7 @@ int parse_and_run(int count, char** arguments) {
     std::cout << parsed->print;
     return kStopped;
   }
-  if (!parsed->is_etcd_mode && !parsed->is_dev)
+  if (!parsed->options.is_etcd_mode && !parsed->is_dev)
     parsed->ignored_settings = etcd_mode::server_variables(all_variables());
   return parsed->is_dev ? run_dev_member(*parsed) : run(*parsed);
 }

@@ -20,6 +20,7 @@ MembershipRunner::MembershipRunner(const Options& options, node::MemberReport se
                                    node::Node& node, peer::Transport& transport, LogSink& logging,
                                    std::function<void()> leave)
     : count_(options.automatic.count_file, logging),
+      warnings_(options, node, logging),
       manager_(
           {std::move(self), member_pattern(options), kElectionTimeoutsOfSilence * options.election_timeout,
            std::uint64_t{std::random_device()()} << 32 | std::random_device()()},
@@ -39,6 +40,7 @@ void MembershipRunner::schedule_tick(net::EventLoop& loop, const node::Node& nod
     // A member that is catching up can have an outdated size.
     if (is_automatic && node.freshness().has_caught_up)
       count_.warn_if_below(node.membership().confirmed_size, loop.now());
+    warnings_.check();
     manager_.tick();
     schedule_tick(loop, node, is_automatic);
   });

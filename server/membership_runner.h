@@ -7,7 +7,8 @@
 #include "node/membership/membership_manager.h"
 #include "peer/transport.h"
 #include "server/options/options.h"
-#include "server/start/automatic_start.h"
+#include "server/start/member_count.h"
+#include "server/start/option_warnings.h"
 
 namespace holdfast::server {
 
@@ -24,6 +25,7 @@ class MembershipRunner {
   void schedule_tick(net::EventLoop& loop, const node::Node& node, bool is_automatic);
 
   MemberCount count_;
+  OptionWarnings warnings_;
   node::MembershipManager manager_;
   net::Alarm alarm_;
 };

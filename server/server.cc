@@ -74,7 +74,7 @@ Result<std::unique_ptr<Server>> Server::open(const Options& options, const PortE
   DiskPorts ports{server->poster(), server->fatal_handler(),
                   [&loop] { return std::make_unique<LogRunner>(loop); }};
   auto disk = start_up(options, restart, encryption, loop, std::move(ports), manager, logging);
-  if (!disk) return fail(disk.error().code, server->with_usable_advice(disk.error().message));
+  if (!disk) return fail(disk.error());
   server->disk_ = *std::move(disk);
   if (auto taken = server->take_ports(); !taken) return fail(taken.error());
   if (auto made = server->make_node(restart); !made)

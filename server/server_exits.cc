@@ -5,6 +5,7 @@
 #include "rpc/probes/probe_scheduler.h"
 #include "server/scheduled_backups.h"
 #include "server/server.h"
+#include "server/start/advice.h"
 #include "server/start/copy_mark.h"
 
 /// The ways in which a server ends: a graceful stop, a restart within the process, and an exit after a fault.
@@ -24,24 +25,13 @@ constexpr milliseconds kTakenInWithin{2000};
 constexpr const char* kDisplaced =
     "the cluster has a different data directory on record for this member, and this directory is new: the "
     "disk was wiped or replaced, or --data-dir is wrong. Start the member with its original directory. If "
-    "that is lost, run holdfast member remove and holdfast member add, then start the member with --join and "
-    "--rejoin";
-
-constexpr const char* kReplaceAutomaticMember =
-    "Keep a copy of the data directory. If the other members have a quorum, start this member with an empty "
-    "data directory, and it receives the state from them. Otherwise restore a backup or force a new cluster";
+    "that is lost, run holdfast member remove and holdfast member add, then start the member with "
+    "--join ENDPOINT --rejoin";
 
 }  // namespace
 
-/// Storage errors advise --join, which cannot be combined with the other ways to find a cluster.
 std::string Server::with_usable_advice(std::string message) const {
-  const std::string_view advice = storage::kReplaceMember;
-  const std::size_t at = message.find(advice);
-  if (at == std::string::npos) return message;
-  if (!options_.automatic.address.empty()) return message.replace(at, advice.size(), kReplaceAutomaticMember);
-  if (options_.cluster.empty() && !options_.discovery.is_enabled()) return message;
-  const std::string conflict = options_.cluster.empty() ? "the discovery options" : "--cluster";
-  return message.insert(at + advice.size(), ". Remove " + conflict + " when you add --join");
+  return fit_advice(options_, std::move(message));
 }
 
 storage::FatalHandler Server::fatal_handler() {
@@ -69,18 +59,17 @@ void Server::withdraw(const std::string& loss) {
 }
 
 void Server::give_up_state(const Error& error) {
-  const std::string replace_by_hand =
-      "To replace the member, run \"holdfast member remove " + name() + "\" and \"holdfast member add " +
-      name() + " " + peer_address() +
-      "\", then start it with --join ENDPOINT --rejoin, where ENDPOINT is the client "
-      "address of another member";
+  const std::string replace_by_hand = "To replace the member, run \"holdfast member remove " + name() +
+                                      "\" and \"holdfast member add " + name() + " " + peer_address() +
+                                      "\", then start it with --join ENDPOINT --rejoin";
   const std::string reason = error.message + "; its data directory \"" + disk_.directory->path().string() +
                              "\" is no longer used. " +
-                             (options_.automatic.address.empty() ? replace_by_hand : kReplaceAutomaticMember);
+                             (options_.automatic.address.empty() ? replace_by_hand : storage::kReplaceMember);
   // Without the mark the next start serves that state until the next comparison.
   const auto marked = disk_.directory->mark_unusable(reason);
-  logging_.write(LogLevel::kError, "state_given_up",
-                 {{"error", reason}, {"marked", marked ? "true" : marked.error().message}});
+  logging_.write(
+      LogLevel::kError, "state_given_up",
+      {{"error", with_usable_advice(reason)}, {"marked", marked ? "true" : marked.error().message}});
   logging_.exit(kWrongState);
 }
 
@@ -97,7 +86,7 @@ void Server::exit_as_copy(const std::string& peer) {
   logging_.write(LogLevel::kError, "proven_copy",
                  {{"name", name()},
                   {"peer", peer},
-                  {"explanation", copy_explanation(*disk_.directory, disk_.identity)},
+                  {"explanation", with_usable_advice(copy_explanation(*disk_.directory, disk_.identity))},
                   {"marked", marked ? "true" : marked.error().message}});
   logging_.exit(kCannotRun);
 }
@@ -116,9 +105,11 @@ void Server::displaced(const std::string& peer, const std::string& data_id) {
 
 void Server::end_displaced(const std::string& peer, const std::string& data_id) {
   stopping_ = true;
-  logging_.write(
-      LogLevel::kError, "other_data_on_record",
-      {{"name", name()}, {"peer", peer}, {"recorded_data_id", data_id}, {"explanation", kDisplaced}});
+  logging_.write(LogLevel::kError, "other_data_on_record",
+                 {{"name", name()},
+                  {"peer", peer},
+                  {"recorded_data_id", data_id},
+                  {"explanation", with_usable_advice(kDisplaced)}});
   if (refusals_.by_majority(node_->membership())) tell_refused(kDisplaced);
   end(kCannotRun);
 }
@@ -143,7 +134,8 @@ void Server::peer_refused(MemberId member, const std::string& reason) {
 }
 
 void Server::tell_refused(const std::string& reason) {
-  logging_.write(LogLevel::kError, "refused_by_majority", {{"name", name()}, {"reason", reason}});
+  logging_.write(LogLevel::kError, "refused_by_majority",
+                 {{"name", name()}, {"reason", with_usable_advice(reason)}});
 }
 
 /// Ends without a last checkpoint and closes all connections, because the state in memory is outdated.

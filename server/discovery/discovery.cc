@@ -19,8 +19,6 @@ namespace {
 
 using Members = std::vector<ClusterMember>;
 
-// In the data directory: docs/operating/deploying.md#bootstrap-by-discovery. DO NOT CHANGE.
-constexpr const char* kRegistrationIdFile = "discovery-id";
 constexpr milliseconds kServicePollInterval{250};
 constexpr milliseconds kSrvPollInterval{1000};
 
@@ -174,18 +172,6 @@ Result<Members> discover_members(const Options& options, storage::DataDirectory&
   if (!options.discovery.endpoints.empty()) return discover_at_service(options, directory, loop, logging);
   return wait_for_members(options.discovery, kSrvPollInterval, loop, logging,
                           [&] { return poll_srv_records(options, logging); });
-}
-
-Result<void> check_not_registered(storage::DataDirectory& directory) {
-  const auto id = directory.read_text(kRegistrationIdFile);
-  if (!id) return fail(id.error());
-  if (id->empty()) return {};
-  return fail(
-      Errc::kInvalidArgument,
-      "the data directory " + directory.path().string() +
-          " has started a discovery that is not finished; start the member with the same discovery "
-          "options, or with --join if the cluster is running. To bootstrap a separate cluster, use an "
-          "empty data directory");
 }
 
 Result<void> remove_registration_id(storage::DataDirectory& directory) {

@@ -12,6 +12,9 @@
 /// usual bootstrap rule applies to it. Ref: docs/operating/deploying.md
 namespace holdfast::server {
 
+// In the data directory: docs/operating/deploying.md#bootstrap-by-discovery. DO NOT CHANGE.
+constexpr const char* kRegistrationIdFile = "discovery-id";
+
 /// Runs the loop until all initial members are known. Unreachable servers are retried without a time limit.
 /// Requires: discovery is enabled, and `directory` has no member identity.
 /// Returns: exactly --discovery-size members, including this one.
@@ -19,11 +22,6 @@ namespace holdfast::server {
 /// port cannot be bound.
 Result<std::vector<ClusterMember>> discover_members(const Options& options, storage::DataDirectory& directory,
                                                     net::EventLoop& loop, LogSink& logging);
-
-/// Call before a directory without a member identity bootstraps a cluster without discovery.
-/// Errors: kInvalidArgument if the directory has started a discovery, whose other members may be waiting for
-/// it; kStorage.
-Result<void> check_not_registered(storage::DataDirectory& directory);
 
 /// Call when the directory has a member identity. If the log is lost afterwards, the directory must not be
 /// able to claim the registration again. Errors: kStorage.

@@ -168,7 +168,7 @@ Result<Parsed> parse(const std::vector<std::string>& arguments, const Variables&
   auto line = read_arguments(arguments);
   if (!line) return fail(line.error());
   Parsed parsed;
-  parsed.is_etcd_mode = true;
+  parsed.options.is_etcd_mode = true;
   parsed.print = line->print;
   if (!parsed.print.empty()) return parsed;
 

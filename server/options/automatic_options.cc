@@ -87,13 +87,6 @@ Result<void> complete_automatic_membership(Options& options) {
   return {};
 }
 
-std::optional<node::MemberPattern> member_pattern(const Options& options) {
-  if (options.automatic.address.empty()) return std::nullopt;
-  const std::string name = options.name.value_or("");
-  return node::MemberPattern{name.substr(0, name.find_last_not_of("0123456789") + 1),
-                             options.automatic.address};
-}
-
 Result<std::size_t> read_member_count(const std::filesystem::path& file) {
   const auto bytes = read_file(file.string(), limits::kKiB);
   if (!bytes)

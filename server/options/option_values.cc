@@ -509,7 +509,9 @@ Result<void> check_together(const Options& options) {
   }
   if (options.rejoin && options.join.empty()) {
     return fail(Errc::kInvalidArgument,
-                "--rejoin needs --join HOST:PORT, the client address of another member");
+                options.is_etcd_mode
+                    ? "--rejoin needs --initial-cluster-state=existing, without --restore"
+                    : "--rejoin needs --join HOST:PORT, the client address of another member");
   }
   if (!options.restore.empty() && !options.join.empty()) {
     return fail(Errc::kInvalidArgument,

@@ -174,6 +174,7 @@ struct Options {
   PeerSecretFiles peer_secret_files = {};
   bool is_peer_secret_optional = false;
   UserOptions users = {};
+  bool is_etcd_mode = false;  ///< translated from etcd's flags
 };
 
 /// Looks up an environment variable.
@@ -185,7 +186,6 @@ struct Parsed {
   bool is_dev = false;  ///< --dev: an empty options.data_dir stands for a temporary directory
   /// Of the options that the command line did not give: "--listen" -> "HOLDFAST_LISTEN".
   std::map<std::string, std::string> origins;
-  bool is_etcd_mode = false;
   std::vector<std::string> ignored_settings;  ///< the flags, variables and keys of etcd that have no effect
 
   /// Says of the options that the message names where they were set.

@@ -2,16 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <optional>
 #include <random>
-#include <system_error>
 
 #include "server/discovery/discovery.h"
-#include "server/start/copy_mark.h"
-#include "server/start/empty_start.h"
 #include "server/start/etcd_import.h"
-#include "server/start/identity.h"
 #include "server/start/write_backup.h"
 #include "state/rows.h"
 #include "storage/file_names.h"
@@ -55,58 +50,6 @@ Result<void> found(Disk& disk) {
   return disk.directory->remove_file(storage::kNewClusterFile);  // if that was the backup
 }
 
-Result<NewMember> discovered_member(Options options, const DiscoverMembers& discover,
-                                    storage::DataDirectory& directory) {
-  // An unreadable backup must be reported before this member registers and waits for the others.
-  if (!options.restore.empty()) {
-    if (auto backup = usable_backup(options); !backup) return fail(backup.error());
-  }
-  auto members = discover(directory);
-  if (!members) return fail(members.error());
-  options.cluster = *std::move(members);
-  return new_member(options, {});
-}
-
-/// For a log without an identity, which a failed first start may have left. Discovery sets `awaited`.
-Result<void> prepare_new_member(Disk& disk, const Options& options, const DiscoverMembers& discover,
-                                std::optional<NewMember>& awaited) {
-  if (auto allowed = check_no_etcd_data(options); !allowed) return allowed;
-  if (!options.discovery.is_enabled())
-    return options.join.empty() ? check_not_registered(*disk.directory) : Result<void>();
-  auto member = discovered_member(options, discover, *disk.directory);
-  if (!member) return fail(member.error());
-  awaited = *std::move(member);
-  return {};
-}
-
-/// Who is it: the member of before, or a new one, which may be `awaited` already.
-Result<void> identify(Disk& disk, const Options& options, const FirstBoot& first_boot,
-                      std::optional<NewMember> awaited, LogSink& logging) {
-  disk.first_boot = !disk.log->identity().has_value();
-  if (disk.first_boot) {
-    auto member = awaited ? Result<NewMember>(*std::move(awaited)) : first_boot();
-    if (!member) return fail(member.error());
-    disk.identity = std::move(member->identity);
-    disk.backup = std::move(member->backup);
-    return {};
-  }
-  disk.identity = *disk.log->identity();
-  if (auto same = check_identity(disk.identity, options); !same) return fail(same.error());
-  const auto is_copy = is_marked_as_copy(*disk.directory, disk.identity);
-  if (!is_copy) return fail(is_copy.error());
-  if (*is_copy) return fail(Errc::kMemberExists, copy_explanation(*disk.directory, disk.identity));
-  if (auto current = check_import_is_current(options, disk.identity, *disk.directory); !current)
-    return current;
-  if (!options.restore.empty()) {
-    logging.write(
-        LogLevel::kInfo, "restore_ignored",
-        {{"name", disk.identity.name},
-         {"explanation",
-          "--restore applies only to the first start, and the data directory is already initialized"}});
-  }
-  return {};
-}
-
 Result<void> open_checkpoint(Disk& disk, storage::CheckpointStoreOptions options, const std::string& file) {
   disk.snapshots.reset();
   disk.checkpoint.reset();
@@ -132,38 +75,30 @@ Result<storage::CheckpointState> load_machine(storage::SqliteCheckpointStore& ch
 }
 
 bool has_other_voters(const storage::Identity& identity, const storage::LogContents& log) {
-  const raft::Membership* newest = log.base_membership ? &*log.base_membership : &identity.membership;
-  for (const raft::Entry& entry : log.entries) {
-    if (entry.membership) newest = entry.membership.get();
-  }
-  return std::ranges::any_of(newest->voters, [&](const auto& voter) { return voter.id != identity.member; });
+  return std::ranges::any_of(newest_membership(identity, log).voters,
+                             [&](const auto& voter) { return voter.id != identity.member; });
 }
 
 }  // namespace
 
-Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, storage::Poster post,
-                       storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
-                       const DiscoverMembers& discover) {
-  Disk disk;
-  disk.logging = &logging;
-  // Before there is a directory: one that is refused leaves nothing behind.
-  std::optional<NewMember> awaited;
-  std::error_code ignored;
-  const bool has_log = std::filesystem::exists(options.data_dir / storage::kLogFile, ignored);
-  if (auto allowed = has_log ? Result<void>() : check_no_etcd_data(options); !allowed)
-    return fail(allowed.error());
-  // Discovery comes later, because it stores its registration ID in the directory.
-  if (!options.discovery.is_enabled() && !has_log) {
-    auto member = first_boot();
-    if (!member) return fail(member.error());
-    awaited = *std::move(member);
-  }
-  auto directory = storage::DataDirectory::open(options.data_dir, &logging);
+const raft::Membership& newest_membership(const storage::Identity& identity,
+                                          const storage::LogContents& log) {
+  for (auto entry = log.entries.rbegin(); entry != log.entries.rend(); ++entry)
+    if (entry->membership) return *entry->membership;
+  return log.base_membership ? *log.base_membership : identity.membership;
+}
+
+Result<void> open_directory(Disk& disk, const Options& options) {
+  if (disk.directory) return {};
+  auto directory = storage::DataDirectory::open(options.data_dir, disk.logging);
   if (!directory) return fail(directory.error().code, "--data-dir: " + directory.error().message);
   disk.directory = *std::move(directory);
-  if (auto usable = disk.directory->check_usable(); !usable) return fail(usable.error());
-  if (options.vacuum) {
-    auto vacuumed = storage::vacuum(*disk.directory, state::table_descriptions(), logging);
+  return {};
+}
+
+Result<void> open_log(Disk& disk, const DiskPorts& ports, bool vacuums) {
+  if (vacuums) {
+    auto vacuumed = storage::vacuum(*disk.directory, state::table_descriptions(), *disk.logging);
     if (!vacuumed && vacuumed.error().code == Errc::kCorrupt)
       return fail(Errc::kCorrupt,
                   "--vacuum needs intact files, so start without it: " + vacuumed.error().message);
@@ -173,7 +108,7 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
   storage::SpaceOptions space_options;
   space_options.files = &disk.directory->files();
   space_options.directory = disk.directory->path().string();
-  space_options.post = post;
+  space_options.post = ports.post;
   auto space = storage::SpaceWatch::open(std::move(space_options));
   if (!space) return fail(space.error());
   disk.space = *std::move(space);
@@ -181,33 +116,16 @@ Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, stor
   storage::LogStoreOptions log_options;
   log_options.space = disk.space.get();
   log_options.location = disk.directory->log();
-  log_options.post = std::move(post);
-  log_options.fatal = std::move(fatal);
+  log_options.post = ports.post;
+  log_options.fatal = ports.fatal;
   log_options.clock = monotonic_time;
-  log_options.logging = &logging;
-  log_options.runner = std::move(log_runner);
+  log_options.logging = disk.logging;
+  log_options.runner = ports.log_runner;
   log_options.seed = std::random_device()();
   auto log = storage::SqliteLogStore::open(log_options);
   if (!log) return fail(log.error());
-  auto mended = mended_member(options, **log);
-  if (!mended) return fail(mended.error());
-  if (*mended || abandons_empty_start(options, **log)) {
-    awaited = *std::move(mended);
-    log->reset();
-    if (auto cleared = disk.directory->clear(); !cleared) return fail(cleared.error());
-    log = storage::SqliteLogStore::open(std::move(log_options));
-    if (!log) return fail(log.error());
-  }
   disk.log = *std::move(log);
-
-  if (!disk.log->identity()) {
-    if (auto prepared = prepare_new_member(disk, options, discover, awaited); !prepared)
-      return fail(prepared.error());
-  }
-  if (auto known = identify(disk, options, first_boot, std::move(awaited), logging); !known) {
-    return fail(known.error());
-  }
-  return disk;
+  return {};
 }
 
 Result<InitialState> begin(Disk& disk, const storage::MemberAddresses& where, storage::Poster post,

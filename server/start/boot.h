@@ -1,16 +1,13 @@
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "base/result.h"
-#include "node/ports/member_report.h"
 #include "raft/core.h"
 #include "server/options/options.h"
-#include "server/start/join.h"
-#include "server/start/new_member.h"
+#include "server/start/facts.h"
 #include "state/machine.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/checkpoint/snapshot_store.h"
@@ -45,27 +42,18 @@ struct InitialState {
   std::optional<Error> damage;
 };
 
-/// Why the previous server of this process has ended. Empty for the first server.
-struct Restart {
-  std::optional<node::MemberReport> departed;  ///< it had to leave its cluster
-  bool is_reload = false;                      ///< node::Options::reload
-  Instant repair_not_before;
+/// The event loop's side of the stores.
+struct DiskPorts {
+  storage::Poster post;
+  storage::FatalHandler fatal;
+  storage::RunnerFactory log_runner;
 };
 
-/// Supplies the initial members at the first start. See server/discovery/discovery.h.
-using DiscoverMembers = std::function<Result<std::vector<ClusterMember>>(storage::DataDirectory& directory)>;
-
-/// Determines the member of an empty data directory, unless the options enable discovery. May wait.
-using FirstBoot = std::function<Result<NewMember>()>;
-
-/// Opens the data directory and finds out who this member is; nothing is written about that yet, so that a
-/// first boot that fails for another reason can be tried again with other options.
-/// Requires: `discover` is set if the options enable discovery.
-/// Errors: as `first_boot` and `discover`; kStorage, kCorrupt, kStateDiffers; kMemberExists for a proven
-/// copy.
-Result<Disk> open_disk(const Options& options, const FirstBoot& first_boot, storage::Poster post,
-                       storage::FatalHandler fatal, storage::RunnerFactory log_runner, LogSink& logging,
-                       const DiscoverMembers& discover = {});
+/// Creates and locks the data directory, unless it is open. Errors: kStorage.
+Result<void> open_directory(Disk& disk, const Options& options);
+/// Opens or creates the log. Requires: the directory is open. Errors: kStorage, kCorrupt.
+Result<void> open_log(Disk& disk, const DiskPorts& ports, bool vacuums);
+const raft::Membership& newest_membership(const storage::Identity& identity, const storage::LogContents& log);
 
 /// Makes the directory this member's, if it is new, and reads the state.
 /// `may_repair`: a damaged checkpoint is not an error if the cluster has other voters.

@@ -50,6 +50,23 @@ bool has_new_cluster_list(const Options& options, const storage::Identity& ident
          std::ranges::none_of(options.cluster, has_first_address);
 }
 
+/// Returns: nothing for a host name that needs a lookup.
+std::optional<IpAddress> literal_address(const Endpoint& endpoint) {
+  const bool is_local =
+      equals_ignoring_case(endpoint.host, "localhost") || equals_ignoring_case(endpoint.host, "localhost.");
+  return IpAddress::parse(is_local ? "127.0.0.1" : endpoint.host);
+}
+
+/// Whether a member without --peer-advertise can adopt the address that the cluster has recorded for it.
+bool may_listen_at(const Options& options, const std::string& recorded) {
+  const auto endpoint = parse_endpoint(recorded);
+  if (options.peer_advertise || !endpoint) return false;
+  if (options.peer_listen.is_wildcard()) return true;
+  const auto own = literal_address(options.peer_listen);
+  return !literal_address(*endpoint) && endpoint->port == options.peer_listen.port &&
+         !(own && own->is_loopback());
+}
+
 /// Zero means "none" for every id.
 std::uint64_t not_zero(std::uint64_t digest) { return digest == 0 ? 1 : digest; }
 
@@ -118,6 +135,57 @@ Result<storage::Identity> found_identity(const Options& options, const std::stri
   identity.member = member_id(identity.cluster, identity.name);
   identity.membership.voters = std::move(founders);
   return identity;
+}
+
+Result<storage::Identity> joining_identity(const Options& options, const ClusterView& cluster) {
+  storage::Identity identity;
+  identity.name = options.name.value_or(kDefaultName);
+  if (options.cluster_token && is_other_token(*options.cluster_token, cluster.cluster, cluster.founders)) {
+    const std::string join = options.is_etcd_mode          ? "--initial-cluster"
+                             : options.joins_through_peers ? "--join-peers"
+                                                           : "--join";
+    return fail(
+        Errc::kInvalidArgument,
+        "the cluster at " + join +
+            " has a different --cluster-token; use that cluster's token, omit --cluster-token, or correct " +
+            join);
+  }
+  const raft::Member* self = node::find_named(cluster.membership, identity.name);
+  const auto advertised = advertised_peer_address(options);
+  const bool uses_record = self != nullptr && may_listen_at(options, self->peer_address);
+  if (self != nullptr && !advertised && !uses_record) return fail(advertised.error());
+  const std::string address = uses_record  ? self->peer_address
+                              : advertised ? advertised->to_string()
+                                           : "HOST:" + std::to_string(options.peer_listen.port);
+  if (self == nullptr) {
+    return fail(Errc::kMemberNotFound, "the cluster has no member \"" + identity.name +
+                                           "\" yet; add it first: holdfast member add " + identity.name +
+                                           " " + address);
+  }
+  if (!self->data_id.empty()) {
+    return fail(Errc::kMemberExists,
+                "member \"" + identity.name +
+                    "\" has already joined with a different data directory; start it with that directory. If "
+                    "the directory is lost, remove the member and add it again: holdfast member remove " +
+                    identity.name + ", holdfast member add " + identity.name + " " + address);
+  }
+  if (self->peer_address != address) {
+    return fail(Errc::kInvalidArgument,
+                "the cluster expects member \"" + identity.name + "\" at " + self->peer_address +
+                    ", but this member advertises " + address +
+                    "; correct --peer-listen or --peer-advertise, or add the member with this address");
+  }
+  identity.cluster = cluster.cluster;
+  identity.member = self->id;
+  identity.membership = cluster.membership;
+  identity.founders = cluster.founders;
+  return identity;
+}
+
+bool advertises_host_name(const Options& options) {
+  if (!options.join.empty() || options.cluster.size() > 1 || options.force_new_cluster) return false;
+  const auto address = options.cluster.empty() ? options.peer_advertise : options.cluster.front().peer;
+  return address && !literal_address(*address);
 }
 
 std::string backup_of(const storage::Identity& identity) {

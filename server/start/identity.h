@@ -29,6 +29,22 @@ Result<Endpoint> advertised_peer_address(const Options& options);
 /// member.
 Result<storage::Identity> found_identity(const Options& options, const std::string& backup = "");
 
+/// A cluster as one of its members described it.
+struct ClusterView {
+  ClusterId cluster;
+  raft::Membership membership;  ///< those who leave count as voters: this is to know whom to talk to
+  std::vector<raft::Member>
+      founders;  ///< names and peer addresses; empty: the one that answered has no record
+};
+
+/// The member that the options describe, as the cluster knows it. Errors: kMemberNotFound: it was not added;
+/// kMemberExists: under this name there is another data directory already; kInvalidArgument: the cluster has
+/// another token than the options give, or it was added with another address.
+Result<storage::Identity> joining_identity(const Options& options, const ClusterView& cluster);
+
+/// Whether the options bootstrap a single member, which other members would reach through DNS.
+bool advertises_host_name(const Options& options);
+
 /// Returns: the digest of the backup that its cluster was founded with; empty: with none.
 std::string backup_of(const storage::Identity& identity);
 

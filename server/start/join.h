@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <vector>
 
 #include "base/endpoint.h"
@@ -8,20 +7,11 @@
 #include "base/result.h"
 #include "net/encryption.h"
 #include "net/event_loop.h"
-#include "server/options/options.h"
-#include "storage/identity.h"
+#include "server/start/identity.h"
 
 /// How a new member comes into a running cluster: it asks any of its members who takes part, finds itself
 /// among them, and begins with an empty log, which the leader fills. Ref: docs/internals/design.md#membership
 namespace holdfast::server {
-
-/// A cluster as one of its members described it.
-struct ClusterView {
-  ClusterId cluster;
-  raft::Membership membership;  ///< those who leave count as voters: this is to know whom to talk to
-  std::vector<raft::Member>
-      founders;  ///< names and peer addresses; empty: the one that answered has no record
-};
 
 /// Asks the endpoints, with `encryption`, in turn until one answers or `within` is over. Linearizable: who
 /// was added before is in the answer. Errors: kUnavailable, with what the last one said.
@@ -39,13 +29,5 @@ bool is_awaited(const raft::Membership& membership, const raft::Member& self);
 
 /// For ask_cluster(). Without an address if the options give none that others can use.
 raft::Member newcomer(const Options& options);
-
-/// Asks the cluster that --join names; see ask_cluster().
-using AskCluster = std::function<Result<ClusterView>(Duration within)>;
-
-/// The member that the options describe, as the cluster knows it. Errors: kMemberNotFound: it was not added;
-/// kMemberExists: under this name there is another data directory already; kInvalidArgument: the cluster has
-/// another token than the options give, or it was added with another address.
-Result<storage::Identity> joining_identity(const Options& options, const ClusterView& cluster);
 
 }  // namespace holdfast::server

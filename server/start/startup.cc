@@ -1,117 +1,168 @@
 #include "server/start/startup.h"
 
+#include <filesystem>
+#include <random>
 #include <string>
+#include <system_error>
 #include <utility>
+#include <variant>
 
-#include "net/resolve.h"
+#include "base/text.h"
 #include "server/discovery/discovery.h"
-#include "server/start/automatic_start.h"
-#include "server/start/empty_start.h"
+#include "server/start/advice.h"
 #include "server/start/forced_founding.h"
-#include "server/start/identity.h"
+#include "server/start/inspection.h"
 #include "server/start/join_peers.h"
-#include "server/start/set_aside.h"
+#include "server/start/member_count.h"
+#include "server/start/planner.h"
 
 namespace holdfast::server {
 
 namespace {
 
-// A name that never leads to this member must not keep a new single node from starting.
-constexpr milliseconds kOwnNameTimeout{30'000};
-
-std::optional<Endpoint> lone_founder_address(const Options& options) {
-  if (!options.join.empty() || options.cluster.size() > 1 || options.force_new_cluster) return std::nullopt;
-  return options.cluster.empty() ? options.peer_advertise : options.cluster.front().peer;
+Result<std::filesystem::path> move_data_aside(storage::DataDirectory& directory, bool renames_directory) {
+  std::error_code error;
+  // A link would be renamed without the disk that it leads to, and the new data would not be on that disk.
+  if (renames_directory && !std::filesystem::is_symlink(directory.path(), error)) {
+    const std::string first = directory.path().string() + ".set-aside";
+    std::filesystem::path to = first;
+    for (int number = 2; std::filesystem::exists(to, error); ++number)
+      to = first + "-" + std::to_string(number);
+    std::filesystem::rename(directory.path(), to, error);
+    if (!error) return to;
+  }
+  return directory.set_databases_aside();
 }
 
-/// An empty single node may be the wiped first member of a cluster that has grown. The other members can warn
-/// it only once its name leads to it, so it waits until it can reach itself by that name.
-Result<void> await_own_name(const Options& options, Lobby& lobby) {
-  const std::string address = lone_founder_address(options)->to_string();
-  const node::MemberReport self{options.name.value_or(kDefaultName), address};
-  if (auto opened = lobby.open(self); !opened) return opened;
-  for (const Instant deadline = lobby.now() + kOwnNameTimeout; lobby.now() < deadline;) {
-    const Result<node::MemberReport> report = lobby.ask({address}).front();
-    if (report && *report == self) break;
-    lobby.wait("before bootstrapping a single-member cluster, waiting up to 30 s until " + address +
-               " leads to this process, so that the members of an existing cluster can reach it");
-  }
+template <typename T>
+Result<void> store_fact(Result<T> result, T& fact) {
+  if (!result) return fail(result.error());
+  fact = *std::move(result);
   return {};
 }
 
-/// The options that change the data directory, such as --force-new-cluster, apply only to the first server.
-Result<Disk> reopen_disk(Options options, DiskPorts ports, LogSink& logging) {
-  options.vacuum = false;
-  const auto vanished = [&] {
-    return fail(Errc::kStorage, "the data directory \"" + options.data_dir.string() +
-                                    "\" was emptied while the member ran; check the volume");
-  };
-  return open_disk(
-      options, [&]() -> Result<NewMember> { return vanished(); }, std::move(ports.post),
-      std::move(ports.fatal), std::move(ports.log_runner), logging,
-      [&](storage::DataDirectory&) -> Result<std::vector<ClusterMember>> { return vanished(); });
-}
+/// Performs each kind of action, and records its result.
+struct Performer {
+  Result<void> operator()(const action::Inspect& inspect) {
+    if (!options.restore.empty() && !facts.restore_file)
+      facts.restore_file = identify_backup(options.restore);
+    close_log();
+    disk.directory.reset();  // It may have been renamed.
+    auto found = inspect_directory(options, ports, inspect.creates, disk);
+    options.vacuum = false;
+    return store_fact(std::move(found), facts.directory);
+  }
+
+  Result<void> operator()(const action::ReadBackups& read) {
+    Options reading = options;
+    reading.restore = read.restore;
+    facts.backups = {};  // frees the keys of an earlier snapshot first
+    facts.backups = survey_backups(reading);
+    return {};
+  }
+
+  Result<void> operator()(const action::AskPeers& ask) {
+    if (auto opened = lobby.open(ask.self); !opened) return opened;
+    facts.reports = ask.addresses.empty() ? node::MemberReports() : lobby.ask(ask.addresses);
+    return {};
+  }
+
+  Result<void> operator()(const action::AskCluster& ask) {
+    facts.cluster = options.joins_through_peers ? ask_peers(options, ask.within, lobby)
+                                                : ask_cluster(loop, options.join, ask.within,
+                                                              encryption.clients, newcomer(options), logging);
+    return {};
+  }
+
+  Result<void> operator()(const action::Discover& /*discover*/) {
+    if (auto opened = open_directory(disk, options); !opened) return opened;
+    return store_fact(discover_members(options, *disk.directory, loop, logging), facts.discovered);
+  }
+
+  Result<void> operator()(const action::Wait& wait) {
+    lobby.wait(wait.reason);
+    return {};
+  }
+
+  Result<void> operator()(const action::SetAside& set_aside) {
+    close_log();
+    if (auto opened = open_directory(disk, options); !opened) return opened;
+    const auto to = move_data_aside(*disk.directory, set_aside.renames_directory);
+    if (!to) return fail(to.error());
+    logging.write(LogLevel::kWarn, "old_data_set_aside",
+                  {{"from", options.data_dir.string()}, {"to", to->string()}});
+    return {};
+  }
+
+  Result<void> operator()(const action::Clear& /*clear*/) {
+    close_log();
+    return disk.directory->clear();
+  }
+
+  Result<void> operator()(const action::RemoveFile& file) {
+    for (const char* suffix : {"-wal", "-journal"}) {
+      if (auto gone = disk.directory->remove_file(std::string(file.name) + suffix); !gone) return gone;
+    }
+    return disk.directory->remove_file(file.name);
+  }
+
+  Result<void> operator()(const action::MarkUnusable& mark) {
+    return disk.directory->mark_unusable(mark.reason);
+  }
+  Result<void> operator()(const action::Force& force) { return force_new_cluster(disk, force.record); }
+  Result<void> operator()(const action::Refuse& refusal) { return fail(refusal.error); }
+
+  Result<void> operator()(const action::Resume& /*resume*/) {
+    disk.identity = *disk.log->identity();
+    return {};
+  }
+
+  Result<void> operator()(const action::Create& create) {
+    disk.first_boot = true;
+    disk.identity = create.identity;
+    disk.backup = create.backup;
+    return create.forced ? write_forced_record(*disk.directory, *create.forced) : Result<void>();
+  }
+
+  void close_log() {
+    disk.log.reset();
+    disk.space.reset();
+  }
+
+  Options options;
+  const PortEncryption& encryption;
+  net::EventLoop& loop;
+  const DiskPorts ports;
+  Lobby& lobby;
+  LogSink& logging;
+  StartFacts& facts;
+  Disk& disk;
+};
 
 }  // namespace
 
-bool advertises_host_name(const Options& options) {
-  const auto address = lone_founder_address(options);
-  return address && net::known_addresses(address->host).empty();
-}
-
 Result<Disk> start_up(const Options& options, const Restart& restart, const PortEncryption& encryption,
                       net::EventLoop& loop, DiskPorts ports, ServiceManager& manager, LogSink& logging) {
-  if (restart.is_reload) return reopen_disk(options, std::move(ports), logging);
-  const std::optional<node::MemberReport>& departed = restart.departed;
   Lobby lobby(options, encryption, loop, manager, logging);
-  const AskCluster ask = [&](Duration within) {
-    if (options.joins_through_peers) return ask_peers(options, within, lobby);
-    return ask_cluster(loop, options.join, within, encryption.clients, newcomer(options), logging);
-  };
-  if (options.rejoin) {
-    const auto aside = set_old_data_aside(options, ask, logging);
-    if (!aside) return fail(aside.error());
-    if (*aside) {
-      logging.write(LogLevel::kWarn, "old_data_set_aside",
-                    {{"from", options.data_dir.string()}, {"to", (*aside)->string()}});
+  MemberCount count(options.automatic.count_file, logging);
+  Disk disk;
+  disk.logging = &logging;
+  StartFacts facts;
+  facts.nonce = hex(std::uint64_t{std::random_device()()} << 32 | std::random_device()());
+  Performer performer{options, encryption, loop, std::move(ports), lobby, logging, facts, disk};
+  performer.options.vacuum = options.vacuum && !restart.is_reload;
+  Planner planner(options, restart, facts);
+  while (!planner.has_ended()) {
+    facts.now = loop.now();
+    if (!options.automatic.address.empty()) facts.member_count = count.at(facts.now);
+    if (auto done = std::visit(performer, planner.next()); !done) {
+      Error error = done.error();
+      if (!planner.has_ended()) error.message = fit_advice(options, error.message);
+      return fail(std::move(error));
     }
   }
-  std::optional<NewMember> admitted;
-  if (departed && departed->data == node::DataState::kWritten) {
-    auto member = await_admission(options, departed, lobby, logging);
-    if (!member) return fail(member.error());
-    admitted = *std::move(member);
-  }
-  if (departed) {
-    if (auto aside = set_member_aside(options, logging); !aside) return fail(aside.error());
-  }
-  const auto settled = departed ? Result<Options>(options) : settle_forced_founding(options, lobby, logging);
-  if (!settled) return fail(settled.error());
-
-  const FirstBoot first_boot = [&]() -> Result<NewMember> {
-    if (admitted) return *admitted;
-    if (!settled->automatic.address.empty()) return await_admission(*settled, std::nullopt, lobby, logging);
-    auto member = new_member(*settled, ask);
-    if (member && settled->join.empty()) {
-      if (auto allowed = await_empty_start(*settled, lobby); !allowed) return fail(allowed.error());
-    }
-    const auto reachable =
-        member && advertises_host_name(*settled) ? await_own_name(*settled, lobby) : Result<void>();
-    return reachable ? member : fail(reachable.error());
-  };
-  const DiscoverMembers discover = [&](storage::DataDirectory& directory) {
-    auto members = discover_members(options, directory, loop, logging);
-    if (!members) return members;
-    Options discovered = options;
-    discovered.cluster = *members;
-    const auto allowed = await_empty_start(discovered, lobby);
-    return allowed ? members : fail(allowed.error());
-  };
-  auto disk = open_disk(*settled, first_boot, std::move(ports.post), std::move(ports.fatal),
-                        std::move(ports.log_runner), logging, discover);
-  if (!disk || !disk->first_boot) return disk;
-  if (is_founder(disk->identity)) warn_of_empty_start(*settled, disk->backup, logging);
-  if (auto noted = note_joined_survivor(options, *disk); !noted) return fail(noted.error());
+  for (const StartNotice& notice : planner.notices())
+    logging.write(notice.level, notice.event, {{"name", disk.identity.name}, {notice.key, notice.text}});
   return disk;
 }
 

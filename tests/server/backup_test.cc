@@ -15,6 +15,7 @@
 #include "storage/checkpoint/checkpoint_database.h"
 #include "storage/file_names.h"
 #include "tests/catch.h"
+#include "tests/server/open_disk.h"
 #include "tests/server/scratch.h"
 #include "tests/state/cluster_of_one.h"
 #include "tls/sha256.h"
@@ -101,9 +102,7 @@ struct Started {
 Result<Started> start(const Options& options) {
   const storage::Poster nobody = [](Callback<void()>) {};
   const storage::FatalHandler fatal = [](const std::string& message) { FAIL(message); };
-  NullLogSink logging;
-  auto disk = open_disk(
-      options, [&options] { return holdfast::server::new_member(options, {}); }, nobody, fatal, {}, logging);
+  auto disk = test::open_disk(options);
   if (!disk) return fail(disk.error());
   auto beginning = begin(*disk, {"127.0.0.1:1", "127.0.0.1:1"}, nobody, fatal);
   if (!beginning) return fail(beginning.error());

@@ -6,22 +6,16 @@
 #include "config/key_value.h"
 #include "state/row_codec.h"
 #include "tests/catch.h"
+#include "tests/server/open_disk.h"
 #include "tests/server/scratch.h"
 
 namespace holdfast::server {
 
 namespace {
 
-Result<Disk> open(const Options& options) {
-  NullLogSink logging;
-  return open_disk(
-      options, [&options] { return new_member(options, {}); }, [](Callback<void()>) {},
-      [](const std::string& message) { FAIL(message); }, {}, logging);
-}
-
 /// Leaves a member's directory whose checkpoint had 2 MB of rows that are gone.
 void leave_unused_space(const Options& options) {
-  auto disk = open(options);
+  auto disk = test::open_disk(options);
   REQUIRE(disk);
   REQUIRE(begin(
       *disk, {}, [](Callback<void()>) {}, [](const std::string& message) { FAIL(message); }));
@@ -48,10 +42,10 @@ TEST_CASE("a start with --vacuum makes the files as small as what they hold") {
   options.data_dir = scratch.path() / "data";
   leave_unused_space(options);
   const auto size = [&] { return std::filesystem::file_size(options.data_dir / "state.db"); };
-  REQUIRE(open(options));
+  REQUIRE(test::open_disk(options));
   CHECK(size() > 2'000'000);
   options.vacuum = true;
-  REQUIRE(open(options));
+  REQUIRE(test::open_disk(options));
   CHECK(size() < 200'000);
 }
 

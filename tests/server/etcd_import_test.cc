@@ -10,6 +10,7 @@
 #include "state/memory_use.h"
 #include "tests/catch.h"
 #include "tests/server/bolt_builder.h"
+#include "tests/server/open_disk.h"
 #include "tests/server/scratch.h"
 
 /// Snapshots that a real etcd does not write. tests/etcd/import_test.py imports real snapshots.
@@ -29,8 +30,7 @@ struct Import {
     options.restore = scratch.write("snapshot", file);
     const storage::Poster nobody = [](Callback<void()>) {};
     const storage::FatalHandler fatal = [](const std::string& message) { FAIL(message); };
-    auto disk = open_disk(
-        options, [this] { return new_member(options, {}); }, nobody, fatal, {}, logging);
+    auto disk = test::open_disk(options);
     if (!disk) return fail(disk.error());
     cluster = disk->identity.cluster;
     return begin(*disk, {"127.0.0.1:1", "127.0.0.1:1"}, nobody, fatal);
@@ -54,7 +54,6 @@ struct Import {
   std::string rejection() { return rejection_of(test::BoltBuilder::with_checksum(etcd.database())); }
 
   test::Scratch scratch;
-  NullLogSink logging;
   Options options;
   test::BoltBuilder etcd;
   ClusterId cluster;

@@ -8,6 +8,7 @@
 #include "server/start/boot.h"
 #include "state/row_codec.h"
 #include "tests/catch.h"
+#include "tests/server/open_disk.h"
 #include "tests/server/ports.h"
 #include "tests/server/process.h"
 #include "tests/server/scratch.h"
@@ -55,9 +56,7 @@ void alter_state(const std::string& directory) {
   options.data_dir = directory;
   const storage::Poster nobody = [](Callback<void()>) {};
   const storage::FatalHandler fatal = [](const std::string& message) { FAIL(message); };
-  NullLogSink logging;
-  auto disk = server::open_disk(
-      options, [&options] { return holdfast::server::new_member(options, {}); }, nobody, fatal, {}, logging);
+  auto disk = open_disk(options);
   REQUIRE(disk);
   const auto found = server::begin(*disk, {}, nobody, fatal);
   REQUIRE(found);

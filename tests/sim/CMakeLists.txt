@@ -2,6 +2,9 @@ file(GLOB worlds CONFIGURE_DEPENDS *.cc auth/*.cc catalog/*.cc clients/*.cc rule
 list(APPEND worlds ../storage/fault_vfs.cc ../storage/faulty_disk.cc ../storage/faulty_files.cc)
 file(GLOB membership CONFIGURE_DEPENDS membership/*.cc)
 list(FILTER membership EXCLUDE REGEX "/main\\.cc$")
+foreach(pure advice backup_rules identity planner planner_recovery)
+  list(APPEND membership ${PROJECT_SOURCE_DIR}/server/start/${pure}.cc)
+endforeach()
 file(GLOB program CONFIGURE_DEPENDS program/*.cc)
 
 # holdfast_simulator(SUFFIX LIBRARY...): the simulators of the product code in the given libraries.

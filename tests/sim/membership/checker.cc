@@ -100,7 +100,6 @@ void Checker::check_growth(const raft::Membership& next) {
 }
 
 void Checker::inquiry_sent(std::size_t ordinal, const node::MemberReport& inquiry) {
-  has_asked_after_commit_.at(ordinal) = static_cast<bool>(cluster_);
   for (Volume& volume : site_.volumes) {
     const bool may_apply =
         inquiry.data == node::DataState::kEmpty || inquiry.cluster == volume.identity.cluster;
@@ -109,9 +108,10 @@ void Checker::inquiry_sent(std::size_t ordinal, const node::MemberReport& inquir
   }
 }
 
-void Checker::admitted(const Pod& pod, const node::MemberReport& cluster) {
-  if (cluster.cluster == cluster_) return;
-  if (cluster.committed) site_.verdict.fail(Invariant::kOneCluster, pod.name() + " joins another cluster");
+void Checker::admitted(const Pod& pod, const storage::Identity& member) {
+  if (member.cluster == cluster_) return;
+  if (!server::is_founder(member))
+    site_.verdict.fail(Invariant::kOneCluster, pod.name() + " joins another cluster");
   // The core keeps such a cluster from starting, because it waits for all initial members. The bootstrap is
   // an error regardless, so that the two safeguards are tested separately.
   if (has_asked_after_commit_.at(pod.ordinal()))

@@ -27,9 +27,13 @@ class Checker {
   std::size_t acknowledged_writes() const { return acknowledged_.size(); }
 
   void after_step(Volume& volume);
+  /// A waiting process sends the inquiries whose responses can allow a bootstrap.
+  void round_started(std::size_t ordinal) {
+    has_asked_after_commit_.at(ordinal) = static_cast<bool>(cluster_);
+  }
   void inquiry_sent(std::size_t ordinal, const node::MemberReport& inquiry);
-  /// The process of `pod` is about to become a member of the cluster in the report.
-  void admitted(const Pod& pod, const node::MemberReport& cluster);
+  /// The process of `pod` is about to become this member.
+  void admitted(const Pod& pod, const storage::Identity& member);
   void setting_aside(const Volume& volume);
   void write_acknowledged(const std::string& key) { acknowledged_.push_back(key); }
   /// `volume` serves a read that started after `writes` writes had been acknowledged.

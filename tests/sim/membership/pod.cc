@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "node/membership/admission.h"
 #include "tests/sim/membership/site.h"
 #include "tests/sim/service.h"
 
@@ -41,8 +40,7 @@ void Pod::destroy() {
 void Pod::start() {
   if (!exists_ || process_) return;
   process_.emplace();
-  if (volume_) return start_node();
-  await_admission({name(), site_.pattern.address_of(ordinal_)});
+  plan_start(std::nullopt);
 }
 
 void Pod::crash(Duration downtime) {
@@ -84,7 +82,7 @@ void Pod::attach(Volume* volume, Duration downtime) {
 void Pod::attach_removed(Volume& volume) {
   attach(&volume, Duration(0));
   process_.emplace();
-  await_admission(volume.identity);
+  plan_start(volume.identity);
 }
 
 void Pod::run(Callback<void()> task) {
@@ -112,42 +110,75 @@ void Pod::ask(std::size_t count, const node::MemberReport& self, Callback<void(n
   site_.network.ask(ordinal_, count, self, process_->guard(std::move(receive)));
 }
 
-void Pod::await_admission(node::MemberReport self) {
-  self.is_running = self.has_leader = false;
-  waiting_ = std::move(self);
+void Pod::plan_start(std::optional<node::MemberReport> departed) {
+  server::Options options;
+  options.name = name();
+  options.automatic.address = site_.pattern.address;
+  options.peer_advertise = *parse_endpoint(site_.pattern.address_of(ordinal_));
+  facts_ = {};
+  facts_.nonce = std::to_string(++site_.clusters);
+  planner_.emplace(std::move(options), server::Restart{std::move(departed), false, {}}, facts_);
   reason_.clear();
-  ask_for_admission();
+  is_new_round_ = true;
+  perform_next();
 }
 
-void Pod::ask_for_admission() {
-  waiting_->member_count = member_count;
-  ask(member_count, *waiting_, [this](const node::MemberReports& reports) {
-    const node::Admission admission = node::decide_admission(site_.pattern, *waiting_, reports);
-    if (const auto* const join = std::get_if<node::Join>(&admission)) return admit(join->leader);
-    if (const auto* const bootstrap = std::get_if<node::Bootstrap>(&admission))
-      return admit(bootstrap->proposal ? *bootstrap->proposal : site_.new_cluster(waiting_->member_count));
-    const std::string& reason = std::get<node::KeepWaiting>(admission).reason;
-    if (std::exchange(reason_, reason) != reason) site_.verdict.trace("waiting", name() + ": " + reason);
-    after(kLobbyPause, [this] { ask_for_admission(); });
+void Pod::perform_next() {
+  facts_.now = site_.schedule.now();
+  facts_.member_count = member_count;
+  std::visit([this](const auto& action) { perform(action); }, planner_->next());
+}
+
+void Pod::perform(const server::action::Inspect& /*inspect*/) {
+  facts_.directory = {};
+  if (volume_) {
+    facts_.directory.member = {volume_->stored, volume_->stored.membership, volume_->identity.peer_address,
+                               !volume_->has_data()};
+  }
+  perform_next();
+}
+
+void Pod::perform(const server::action::ReadBackups& /*read*/) { perform_next(); }
+
+void Pod::perform(const server::action::AskPeers& inquiry) {
+  waiting_ = inquiry.self;
+  if (std::exchange(is_new_round_, false)) site_.checker.round_started(ordinal_);
+  ask(inquiry.addresses.size(), inquiry.self, [this](node::MemberReports reports) {
+    facts_.reports = std::move(reports);
+    perform_next();
   });
 }
 
-/// `cluster` is the report of a leader, or of an initial member.
-void Pod::admit(const node::MemberReport& cluster) {
+void Pod::perform(const server::action::Wait& wait) {
+  if (std::exchange(reason_, wait.reason) != wait.reason)
+    site_.verdict.trace("waiting", name() + ": " + wait.reason);
+  is_new_round_ = true;
+  after(kLobbyPause, [this] { perform_next(); });
+}
+
+void Pod::perform(const server::action::Resume& /*resume*/) { start_node(); }
+
+void Pod::perform(const server::action::Create& create) {
   waiting_.reset();
-  site_.checker.admitted(*this, cluster);
-  if (volume_) set_aside();
-  after(site_.draw_time(1, 100), [this, cluster] {
-    volume_ = &site_.create_volume(ordinal_, cluster, cluster.committed);
-    site_.record(cluster.committed ? "joins" : "bootstraps", name() + " " + volume_->identity.data_id);
+  site_.checker.admitted(*this, create.identity);
+  after(site_.draw_time(1, 100), [this, identity = create.identity] {
+    volume_ = &site_.create_volume(ordinal_, identity);
+    site_.record(volume_->joined ? "joins" : "bootstraps", name() + " " + volume_->identity.data_id);
     start_node();
   });
   on_admission(*this);
 }
 
-void Pod::set_aside() {
+void Pod::perform(const server::action::Action& other) {
+  const auto* const refusal = std::get_if<server::action::Refuse>(&other);
+  site_.verdict.fail(Invariant::kProgress,
+                     name() + " cannot start: " + (refusal ? refusal->error.message : "unexpected action"));
+}
+
+void Pod::perform(const server::action::SetAside& /*set_aside*/) {
   site_.checker.setting_aside(*volume_);
   std::exchange(volume_, nullptr)->state = Volume::State::kSetAside;
+  perform_next();
 }
 
 void Pod::start_node() {
@@ -193,10 +224,7 @@ void Pod::node_stopped() {
   manager_.reset();
   const node::MemberReport departed = *std::exchange(departure_, std::nullopt);
   const bool was_written = departed.data == node::DataState::kWritten;
-  if (was_written != volume_->is_written) return start_node();
-  if (was_written) return await_admission(departed);
-  set_aside();
-  await_admission({name(), site_.pattern.address_of(ordinal_)});
+  plan_start(was_written == volume_->is_written ? std::optional(departed) : std::nullopt);
 }
 
 }  // namespace holdfast::sim::automatic

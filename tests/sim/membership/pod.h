@@ -10,13 +10,15 @@
 #include "base/logging.h"
 #include "node/lifetime.h"
 #include "node/membership/membership_manager.h"
+#include "server/start/planner.h"
 #include "tests/sim/membership/volume.h"
 
 namespace holdfast::sim::automatic {
 
 struct Site;
 
-/// The pod of one ordinal. Its process follows server/start/startup.cc and server/membership_runner.cc:
+/// The pod of one ordinal. Its process runs the server's Planner, and then follows
+/// server/membership_runner.cc:
 ///
 ///     down --empty volume--> waiting --Join or Bootstrap--> running --must_leave()--> waiting
 ///       `-------------------volume of a member----------------^
@@ -64,10 +66,17 @@ class Pod {
  private:
   void after(Duration delay, Callback<void()> task);
   void ask(std::size_t count, const node::MemberReport& self, Callback<void(node::MemberReports)> done);
-  void await_admission(node::MemberReport self);
-  void ask_for_admission();
-  void admit(const node::MemberReport& cluster);
-  void set_aside();
+  void plan_start(std::optional<node::MemberReport> departed);
+  void perform_next();
+  void perform(const server::action::Inspect& inspect);
+  void perform(const server::action::ReadBackups& read);
+  void perform(const server::action::AskPeers& inquiry);
+  void perform(const server::action::Wait& wait);
+  void perform(const server::action::SetAside& set_aside);
+  void perform(const server::action::Resume& resume);
+  void perform(const server::action::Create& create);
+  /// The pod's options lead to no other action.
+  void perform(const server::action::Action& other);
   void start_node();
   void tick();
   void node_stopped();
@@ -85,6 +94,9 @@ class Pod {
   std::optional<node::MemberReport> waiting_;    // its report while it waits for admission
   std::string reason_;                           // why it waits
   std::optional<node::MemberReport> departure_;  // its report when must_leave() became true
+  server::StartFacts facts_;
+  std::optional<server::Planner> planner_;
+  bool is_new_round_ = false;  // it has sent no inquiry since its last wait
   NullLogSink logging_;
   std::unique_ptr<node::MembershipManager> manager_;
 };

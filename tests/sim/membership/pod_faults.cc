@@ -108,7 +108,7 @@ void PodFaults::break_resolver(Pod& pod) {
 void PodFaults::wipe(Pod& pod) {
   if (pod.volume() == nullptr || !may_detach(pod)) return;
   const raft::Membership& committed = site_.checker.committed();
-  const bool has_grown_from_one = pod.volume()->identity.founders.size() == 1 && committed.voters.size() > 1;
+  const bool has_grown_from_one = pod.volume()->initial_members() == 1 && committed.voters.size() > 1;
   site_.record("wipes", pod.name());
   if (!site_.checker.cluster()) ++site_.counts["wipes during bootstrap"];
   if (committed.voters.size() < committed.desired_size) ++site_.counts["wipes during growth"];
@@ -132,10 +132,7 @@ void PodFaults::return_old_volume(Pod& /*pod*/) {
 /// The other cluster has the same names and addresses, like an earlier installation of the chart.
 void PodFaults::attach_foreign_volume(Pod& pod) {
   if (!may_detach(pod)) return;
-  const node::MemberReport cluster = site_.new_cluster(std::max<std::size_t>(3, pod.ordinal() + 1));
-  raft::Membership membership{cluster.founders, {}, {}};
-  for (raft::Member& voter : membership.voters) voter.data_id = data_id_of(voter.id, 1);
-  Volume& volume = site_.create_volume(pod.ordinal(), cluster, membership);
+  Volume& volume = site_.create_volume(pod.ordinal(), site_.foreign_member(pod.ordinal()));
   site_.record("foreign volumes", pod.name() + " " + volume.identity.data_id);
   if (site_.random.chance(50)) {
     pod.attach_removed(volume);
@@ -182,8 +179,7 @@ bool PodFaults::may_return(const Volume& volume) const {
   const auto has_same_cluster = [&volume](const Pod& other) {
     return other.volume() != nullptr && other.volume()->identity.cluster == volume.identity.cluster;
   };
-  return volume.identity.founders.size() > 1 &&
-         std::none_of(site_.pods.begin(), site_.pods.end(), has_same_cluster);
+  return volume.initial_members() > 1 && std::none_of(site_.pods.begin(), site_.pods.end(), has_same_cluster);
 }
 
 }  // namespace holdfast::sim::automatic

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/membership/admission.h"
+#include "server/start/identity.h"
 
 namespace holdfast::sim::automatic {
 
@@ -55,24 +55,24 @@ Pod& Site::any_pod() {
   return *existing[random.below(existing.size())];
 }
 
-node::MemberReport Site::new_cluster(std::size_t size) {
-  node::MemberReport report;
-  report.cluster = ClusterId(++clusters);
-  for (std::size_t ordinal = 0; ordinal < size; ++ordinal) {
-    report.founders.push_back(
-        {MemberId(clusters * 10 + ordinal), pattern.name_of(ordinal), pattern.address_of(ordinal)});
-  }
-  return report;
+storage::Identity Site::foreign_member(std::size_t ordinal) {
+  const ClusterId cluster(++clusters);
+  storage::Identity identity{cluster, MemberId(clusters * 10 + ordinal), pattern.name_of(ordinal), "", {}};
+  for (std::size_t voter = 0; voter < std::max<std::size_t>(3, ordinal + 1); ++voter)
+    identity.founders.push_back(
+        {MemberId(clusters * 10 + voter), pattern.name_of(voter), pattern.address_of(voter)});
+  identity.membership.voters = identity.founders;
+  for (raft::Member& voter : identity.membership.voters) voter.data_id = data_id_of(voter.id, 1);
+  return identity;
 }
 
-Volume& Site::create_volume(std::size_t ordinal, const node::MemberReport& cluster,
-                            const std::optional<raft::Membership>& joined) {
-  const raft::Membership initial{cluster.founders, {}, {}};
+Volume& Site::create_volume(std::size_t ordinal, const storage::Identity& identity) {
+  const auto joined = server::is_founder(identity) ? std::nullopt : std::optional(identity.membership);
   node::Options options = node_options;
-  options.cluster = cluster.cluster;
+  options.cluster = identity.cluster;
   options.name = pattern.name_of(ordinal);
   options.client_endpoint = "client-" + options.name;
-  options.raft.self = node::find_named(joined ? *joined : initial, options.name)->id;
+  options.raft.self = identity.member;
   const auto has_same_id = [&](const Volume& other) { return other.identity.member == options.raft.self; };
   const auto earlier_volumes = std::count_if(volumes.begin(), volumes.end(), has_same_id);
 
@@ -86,9 +86,10 @@ Volume& Site::create_volume(std::size_t ordinal, const node::MemberReport& clust
                             [](const Member&) { return true; },
                             [](MemberId) -> Member* { return nullptr; }};
   const int drift_permille = static_cast<int>(random.below(101)) - 50;
-  volume.member = std::make_unique<Member>(
-      volumes.size(), schedule, Clock(schedule, drift_permille), network.messages(), verdict, random.fork(),
-      options, joined ? std::nullopt : std::optional(initial), disk_options, false, std::move(observer));
+  volume.member = std::make_unique<Member>(volumes.size(), schedule, Clock(schedule, drift_permille),
+                                           network.messages(), verdict, random.fork(), options,
+                                           joined ? std::nullopt : std::optional(identity.membership),
+                                           disk_options, false, std::move(observer));
   // A Member derives its data ID from its member ID and the number of its disks.
   for (auto left = earlier_volumes; left > 0; --left) volume.member->wipe();
   if (!joined) volume.member->found();
@@ -96,9 +97,10 @@ Volume& Site::create_volume(std::size_t ordinal, const node::MemberReport& clust
   volume.ordinal = ordinal;
   volume.joined = joined;
   volume.is_written = joined.has_value();
-  volume.identity = {options.name,    pattern.address_of(ordinal), node::DataState::kWritten,
-                     cluster.cluster, options.raft.self,           volume.member->data_id()};
-  volume.identity.founders = cluster.founders;
+  volume.identity = {options.name,     pattern.address_of(ordinal), node::DataState::kWritten,
+                     identity.cluster, options.raft.self,           volume.member->data_id()};
+  volume.identity.founders = server::founders_of(identity);
+  volume.stored = identity;
   return volume;
 }
 

@@ -34,11 +34,9 @@ struct Site {
   std::vector<Pod*> existing_pods();
   Pod& any_pod();
 
-  /// The identity of a new cluster, in the form in which an initial member reports it.
-  node::MemberReport new_cluster(std::size_t size);
-  /// Creates the volume of a member of `cluster`. Without `joined`, the member is an initial member.
-  Volume& create_volume(std::size_t ordinal, const node::MemberReport& cluster,
-                        const std::optional<raft::Membership>& joined);
+  /// A member of a running cluster that has the same names and addresses as the simulated cluster.
+  storage::Identity foreign_member(std::size_t ordinal);
+  Volume& create_volume(std::size_t ordinal, const storage::Identity& identity);
 
   const node::MemberPattern pattern{"n", "n{n}.here:2380"};
   Schedule schedule;

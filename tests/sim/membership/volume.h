@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "node/ports/member_report.h"
+#include "server/start/identity.h"
 #include "tests/sim/member.h"
 
 namespace holdfast::sim::automatic {
@@ -19,6 +20,7 @@ struct Volume {
   };
 
   std::size_t ordinal = 0;
+  storage::Identity stored;
   node::MemberReport identity;             ///< the name, address, IDs and initial members
   std::optional<raft::Membership> joined;  ///< the membership that it joined; nothing for an initial member
   std::unique_ptr<Member> member;          ///< its disk, and its node while that runs
@@ -28,6 +30,9 @@ struct Volume {
   bool has_applicant = false;  ///< another process has asked for its name since it was created
   std::uint64_t start = 0;     ///< orders the last starts of all volumes
 
+  std::size_t initial_members() const {
+    return identity.founders.size() - (server::nonce_of(identity.founders).empty() ? 0 : 1);
+  }
   /// Whether the volume is written even after a crash.
   bool has_data() const { return joined || member->disk().durable().last(); }
 };

@@ -2,14 +2,12 @@
 
 #include <cstddef>
 #include <filesystem>
-#include <optional>
 #include <utility>
 
 #include "base/logging.h"
-#include "server/start/lobby.h"
-#include "server/start/new_member.h"
+#include "raft/types.h"
+#include "server/start/wait_reminder.h"
 
-/// The start of a member with automatic membership. The decisions are in node/membership/admission.h.
 namespace holdfast::server {
 
 /// The number in --member-count-file.
@@ -30,14 +28,5 @@ class MemberCount {
   WaitReminder reminder_;
   WaitReminder low_reminder_;
 };
-
-/// Waits until this process may bootstrap or join a cluster.
-/// `removed` describes the member in the data directory, if that member was removed.
-/// Errors: as new_member() and Lobby::open().
-Result<NewMember> await_admission(const Options& options, const std::optional<node::MemberReport>& removed,
-                                  Lobby& lobby, LogSink& logging);
-
-/// Moves the databases into a directory inside the data directory. Errors: kStorage.
-Result<void> set_member_aside(const Options& options, LogSink& logging);
 
 }  // namespace holdfast::server
