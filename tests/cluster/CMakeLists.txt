@@ -4,6 +4,7 @@ holdfast_process_tests(cluster failover outage health queue restart starting str
                        discovery_srv partial_failures claims overload automatic copies recovery backups can_stop survivor paused)
 holdfast_process_tests(cluster initial_users empty_start reference large_values sharing rules dev last_known snapshot_space)
 holdfast_process_tests(cluster lost_files)
+holdfast_process_tests(cluster start_table)
 # This test keeps a core busy with password hashes.
 set_tests_properties("cluster: logins" PROPERTIES PROCESSORS 3)
 # The default timeouts hold only on a machine that is not overloaded.

@@ -168,6 +168,18 @@ class Restore(UsersCase):
             self.assert_closed(cluster)
             self.assertEqual(cluster.ok_as("root", "get", "k")["entries"][0]["value"], "v")
 
+    def test_a_member_warns_if_the_leader_restores_without_the_passwords(self) -> None:
+        with secured(members=2) as cluster:
+            cluster.ok_as("root", "snapshot", "save", cluster.dir / "backup")
+            for name in cluster.names:
+                cluster.kill(name)
+                shutil.rmtree(cluster.dir / name)
+            cluster.options += ["--restore", cluster.dir / "backup"]
+            cluster.start("n1")
+            cluster.options += ["--restore-passwords", "--election-timeout", "30s"]  # so that n1 leads
+            cluster.start("n2")
+            cluster.await_log("n2", "event=restore_passwords_ignored")
+
     def test_the_passwords_are_replaced_only_with_the_option_and_only_once(self) -> None:
         with secured() as cluster:
             cluster.ok_as("root", "put", "k", "v")
@@ -186,6 +198,7 @@ class Restore(UsersCase):
             changed = cluster.file("changed", "another password")
             cluster.ok_as("root", "user", "passwd", "resize", "--password-file", changed)
             as_resize = ("--user", "resize", "--password-file", changed)
+            self.assertNotIn("event=restore_passwords_ignored", cluster.log("n1"))
             restart_all(cluster)
             cluster.ok("whoami", options=as_resize)
 
