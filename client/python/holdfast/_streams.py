@@ -124,6 +124,8 @@ class Streams:
             if error := await self._attempt(watcher):
                 if not watcher.recover(error):
                     return error
+                if code_of(error) == "history_changed":  # A restore has ended the outage that raised the backoff.
+                    watcher.failures = 0
                 step = watcher.failures if watcher.is_open else min(watcher.failures, _MAX_OPENING_STEP)
                 watcher.failures = step + 1
                 await self._transport.outage.pauses.wait(step)

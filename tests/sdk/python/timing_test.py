@@ -335,3 +335,24 @@ class Watches(TimingCase):
     def test_a_watch_leaves_a_member_without_a_leader_immediately(self) -> None:
         self.simulation.send_event(self.stream, "leaderLost")
         self.assert_reopened_at(1.1 + 0.02)
+
+
+class Settings(TimingCase):
+    def test_they_are_read_again_without_the_backoff_of_the_outage_before_a_restore(self) -> None:
+        self.start(self.enterContext(contextlib.ExitStack()))
+        simulation = self.simulation
+        simulation.withheld.add("config/get")
+        settings = self.pool.submit(self.client.follow, "a/")
+        simulation.respond(simulation.await_request("config/get"), entries=[], epoch=1)
+        stream = simulation.await_request("streams/watch")
+        simulation.send_event(stream, "started", clusterId=1)
+        simulation.send_event(stream, "watching", id="0", startRevision=2, seen={"epoch": 1, "clusterId": 1})
+        self.stack.enter_context(settings.result(PATIENCE))
+        while len(simulation.received("streams/watch")) < 10:
+            simulation.advance_to(simulation.now + 0.5)
+
+        stream, restored = simulation.received("streams/watch")[-1], simulation.now
+        simulation.send_event(stream, "started", clusterId=2)
+        simulation.send_event(stream, "ended", id="0", error={"code": "history_changed"})
+        simulation.advance_to(restored + 0.1)
+        self.assert_times(simulation.received("config/get")[1:], [restored + 0.02], "the settings stay stale")
