@@ -11,6 +11,9 @@ import (
 // result arrive first.
 const waitMargin = 500 * time.Millisecond
 
+// locksPaused is the reason of an error while a restored cluster grants no locks.
+const locksPaused = "locks_paused"
+
 // A LockOption changes a request for a lock. The file docs/guides/locks.md describes the features.
 type LockOption func(*claim)
 
@@ -226,6 +229,9 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 		switch {
 		case ctx.Err() != nil:
 			return nil, err
+		case hasCode(err, ErrWaitTimedOut) && failureOf(err).Reason == locksPaused:
+			// A timeout would suggest that another client holds the lock.
+			return nil, reject(ErrUnavailable, "%s", failureOf(err).Message)
 		case isLate && cl.outlastsOutages:
 			return nil, cl.timedOut()
 		case isLate:

@@ -1,14 +1,17 @@
 package holdfast
 
-import "context"
+import (
+	"context"
+	"sync"
+)
 
-type wireLock struct {
-	Holders []struct {
-		Token         number
-		Owner, Value  string
-		AskedToResign bool
-		UnlockedBy    string
-	}
+type wireLock struct{ Holders []wireHolder }
+
+type wireHolder struct {
+	Token, ValueRevision number
+	Owner, Value         string
+	AskedToResign        bool
+	UnlockedBy           string
 }
 
 // A Leader is the winner of an election. The zero value means that the election has no leader.
@@ -17,18 +20,23 @@ type Leader struct {
 	Owner, Value string
 }
 
-func leaderOf(locks []wireLock) (leader Leader, askedToResign bool) {
-	if len(locks) == 0 || len(locks[0].Holders) == 0 {
-		return Leader{}, false
-	}
-	holder := locks[0].Holders[0]
-	return Leader{uint64(holder.Token), holder.Owner, holder.Value}, holder.AskedToResign
+func leaderOf(locks []wireLock) Leader {
+	holder := itemAt(itemAt(locks, 0).Holders, 0)
+	return Leader{uint64(holder.Token), holder.Owner, holder.Value}
+}
+
+type proclamation struct {
+	value    string
+	revision number
 }
 
 // A Leadership is the lock of an election's leader. Call Release to resign.
 type Leadership struct {
 	*Lock
 	asked chan struct{}
+
+	newestMu sync.Mutex
+	newest   proclamation
 }
 
 // Campaign waits until this candidate is elected. Observers of the election receive value, such as the
@@ -41,27 +49,58 @@ func (c *Client) Campaign(ctx context.Context, name, value string,
 	if err != nil {
 		return nil, err
 	}
-	l := &Leadership{lock, make(chan struct{})}
-	if c.addTask() {
-		go func() {
-			defer c.tasks.Done()
-			l.awaitRequestToResign()
-		}()
-	}
+	l := &Leadership{Lock: lock, asked: make(chan struct{})}
+	l.inBackground(l.watchElection)
 	return l, nil
 }
 
-func (l *Leadership) awaitRequestToResign() {
-	w := leaderWatch(l.name, func(leader Leader, askedToResign bool) error {
-		if leader.Token != l.Token() || !askedToResign {
+func (l *Leadership) inBackground(task func()) {
+	if l.client.addTask() {
+		go func() {
+			defer l.client.tasks.Done()
+			task()
+		}()
+	}
+}
+
+// watchElection acts on a request to resign, and on a value that a restore has undone.
+func (l *Leadership) watchElection() {
+	w := holdersWatch(l.name, func(e *event) error {
+		holder := itemAt(itemAt(e.Locks, 0).Holders, 0)
+		if uint64(holder.Token) != l.Token() {
 			return nil
 		}
-		close(l.asked)
-		return errFinished
+		if holder.AskedToResign && !isDone(l.asked) {
+			close(l.asked)
+		}
+		if newest := l.remember(holder.Value, holder.ValueRevision); newest.value != holder.Value {
+			l.inBackground(func() { l.proclaimAgain(newest) })
+		}
+		return nil
 	})
 	w.established = true
 	if err := l.client.runWatch(l.work, w); err != nil && l.work.Err() == nil {
 		l.client.log.Printf("holdfast: the leader of %q will not receive requests to resign: %v", l.name, err)
+	}
+}
+
+// remember returns the newest known proclamation.
+func (l *Leadership) remember(value string, revision number) proclamation {
+	l.newestMu.Lock()
+	defer l.newestMu.Unlock()
+	if revision >= l.newest.revision {
+		l.newest = proclamation{value, revision}
+	}
+	return l.newest
+}
+
+// proclaimAgain has no effect if the cluster has a newer value.
+func (l *Leadership) proclaimAgain(lost proclamation) {
+	for l.work.Err() == nil {
+		body := object{"lock": l.name, "token": l.Token(), "value": lost.value, "valueRevision": lost.revision}
+		if !hasCode(l.client.call(l.work, &request{method: "locks/proclaim", body: body}), ErrUnavailable) {
+			return
+		}
 	}
 }
 
@@ -73,8 +112,11 @@ func (l *Leadership) AskedToResign() <-chan struct{} { return l.asked }
 func (l *Leadership) Proclaim(ctx context.Context, value string) error {
 	return l.withToken(ctx, func(token uint64, send sendFunc) error {
 		body := object{"lock": l.name, "token": token, "value": value}
-		err := send(ctx, &request{method: "locks/proclaim", body: body, effect: exactlyOnce})
-		if hasCode(err, ErrNotHolder) {
+		var done struct{ Revision number }
+		err := send(ctx, &request{method: "locks/proclaim", body: body, result: &done, effect: exactlyOnce})
+		if err == nil {
+			l.remember(value, done.Revision)
+		} else if hasCode(err, ErrNotHolder) {
 			return l.lose()
 		}
 		return err
@@ -98,8 +140,7 @@ func (c *Client) Leader(ctx context.Context, name string) (Leader, error) {
 	if err := c.call(ctx, &request{method: "locks/inspect", body: body, result: &result}); err != nil {
 		return Leader{}, err
 	}
-	leader, _ := leaderOf(result.Locks)
-	return leader, nil
+	return leaderOf(result.Locks), nil
 }
 
 // An Observer reports the leaders of an election.
@@ -114,7 +155,8 @@ func (c *Client) Observe(ctx context.Context, name string) (*Observer, error) {
 	const maxQueued = 64
 	o := &Observer{}
 	var last *Leader
-	w := leaderWatch(name, func(leader Leader, _ bool) error {
+	w := holdersWatch(name, func(e *event) error {
+		leader := leaderOf(e.Locks)
 		if o.feed.setReady(); last != nil && *last == leader {
 			return nil
 		}
@@ -133,10 +175,6 @@ func (o *Observer) Next(ctx context.Context) (Leader, error) { return o.feed.nex
 
 // Close stops the observer.
 func (o *Observer) Close() { o.feed.close() }
-
-func leaderWatch(name string, report func(leader Leader, askedToResign bool) error) *watch {
-	return holdersWatch(name, func(e *event) error { return report(leaderOf(e.Locks)) })
-}
 
 func holdersWatch(name string, report func(*event) error) *watch {
 	var after number

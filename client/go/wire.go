@@ -175,7 +175,9 @@ func (f *failure) isFromStateMachine() bool {
 }
 
 // blamesMember reports whether another member might do better.
-func (f *failure) blamesMember() bool { return f.class != refused && !f.isBackpressure() }
+func (f *failure) blamesMember() bool {
+	return f.class != refused && !f.isBackpressure() && f.Reason != locksPaused
+}
 
 func (f *failure) rejection() *RejectedError {
 	return &RejectedError{Code: f.Code, Message: f.Message, Reason: f.Reason, Revision: uint64(f.Revision)}

@@ -82,3 +82,15 @@ class ChosenMember(unittest.TestCase):
         eventually(lambda: proxy.request_marker is None, "the backup is requested")
         proxy.refuse()
         self.assertEqual(saving.end(LIMIT), 3, saving.errors())
+
+
+class AfterRestore(unittest.TestCase):
+    def test_a_script_does_not_skip_its_job_during_the_lock_pause(self) -> None:
+        with Members(1) as cluster:
+            cluster.ok("snapshot", "save", cluster.dir / "backup")
+            cluster.restore(cluster.dir / "backup", lock_pause="1h")
+            commands = [cluster.spawn("--timeout", "2s", "lock", "job", *limit, *once, "--busy-status", "0", "--", "true")
+                        for limit in (["--try"], ["--wait", "0"], ["--wait", "1s"]) for once in ([], ["--once", "today"])]
+            for command in commands:
+                self.assertEqual(command.end(LIMIT), 3, command.errors())
+                self.assertIn("restore", command.errors())

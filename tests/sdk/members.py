@@ -118,10 +118,10 @@ class Members(WithUsers):
                 self.start(name)
             self.call("cluster/revision", members=[name])
 
-    def restore(self, backup, *options):
+    def restore(self, backup, *options, lock_pause="0"):
         """Replaces the cluster with a new cluster at the same addresses."""
         self.token += " restored"
-        self.wipe("--restore", backup, *options)
+        self.wipe("--restore", backup, "--restore-lock-pause", lock_pause, *options)
 
     def wipe(self, *options: object) -> None:
         """Starts all members again without their data, and with these options. The cluster keeps its ID."""

@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 
 import type { Core } from "./core.js";
 import { hasCode, invalid, messageOf, RejectedError, UnknownOutcomeError } from "./errors.js";
+import { LOCKS_PAUSED } from "./failure.js";
 import { Hold } from "./hold.js";
 import type { Lease } from "./lease.js";
 import { Lock } from "./lock.js";
@@ -148,6 +149,10 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
     if (mayHaveUsedRun) {
       throw new UnknownOutcomeError(
         `the lock is not held, but the run may have been used up: ${messageOf(error)}`, { cause: error });
+    }
+    if (error instanceof RejectedError && error.reason === LOCKS_PAUSED) {
+      // A timeout would suggest that another client holds the lock.
+      throw new RejectedError("unavailable", error.message);
     }
     if (!waits || now() < waitUntil || !hasCode(error, "unavailable")) throw error;
     throw new RejectedError("wait_timed_out",

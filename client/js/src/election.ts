@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 
 import type { Core } from "./core.js";
-import { hasCode } from "./errors.js";
+import { hasCode, isOutage } from "./errors.js";
 import type { Hold } from "./hold.js";
 import { Lock } from "./lock.js";
 import type { Source } from "./stream.js";
@@ -10,7 +10,7 @@ import { Subscription } from "./subscription.js";
 import type { CallOptions } from "./types.js";
 import * as check from "./validate.js";
 import type { Deliver } from "./watch.js";
-import type { Holders } from "./wire.js";
+import type { Holders, Int64 } from "./wire.js";
 
 /** The leader of an election. */
 export interface Leader {
@@ -23,6 +23,7 @@ export interface Leader {
 export class Leadership extends Lock {
   readonly #core: Core;
   readonly #asked = new AbortController();
+  #newest = { value: "", valueRevision: 0n };
   /** Aborts when an operator asks this leader to resign. The leader should finish its work and release. */
   readonly askedToResign: AbortSignal = this.#asked.signal;
 
@@ -32,7 +33,11 @@ export class Leadership extends Lock {
     this.#core = core;
     const subscription = new Subscription(core.streams);
     const source = holdersOf(this.name, (holders) => {
-      if (holders.some((one) => one.askedToResign && BigInt(one.token) === this.token)) this.#asked.abort();
+      const own = holders.find(({ token }) => BigInt(token) === this.token);
+      if (!own) return;
+      this.#remember(own.value, own.valueRevision);
+      if (own.value !== this.#newest.value) void this.#proclaimAgain();
+      if (own.askedToResign) this.#asked.abort();
     });
     core.supervise(`watching the election ${this.name}`, this.signal,
       () => subscription.run(source, this.signal));
@@ -45,11 +50,30 @@ export class Leadership extends Lock {
       this.throwUnlessHeld();
       const request = { lock: this.name, token: this.token, value };
       try {
-        await this.#core.writer.write("locks/proclaim", request, limits);
+        const { revision } = await this.#core.writer.write("locks/proclaim", request, limits);
+        this.#remember(value, revision);
       } catch (error) {
         throw hasCode(error, "not_holder") ? this.lose("the cluster has rejected its fencing token") : error;
       }
     });
+  }
+
+  #remember(value: string, revision: Int64 = 0): void {
+    const valueRevision = BigInt(revision);
+    if (valueRevision >= this.#newest.valueRevision) this.#newest = { value, valueRevision };
+  }
+
+  /** Repeats a value that a restore has undone. The cluster ignores the request if it has a newer value. */
+  async #proclaimAgain(): Promise<void> {
+    const request = { lock: this.name, token: this.token, ...this.#newest };
+    while (!this.signal.aborted) {
+      try {
+        await this.#core.rpc.call("locks/proclaim", request, this.#core.limits(this.signal));
+        return;
+      } catch (error) {
+        if (!isOutage(error)) return;
+      }
+    }
   }
 }
 

@@ -16,6 +16,9 @@ const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's c
 /** The reason that the client assigns if a member is too old to know the method. */
 export const UNKNOWN_METHOD = "unknown_method";
 
+/** The reason while a restored cluster grants no locks. */
+export const LOCKS_PAUSED = "locks_paused";
+
 export type Symptom =
   | "unsent" // The connection failed before the request was sent.
   | "silent" // A stream has delivered no event before its timeout.
@@ -46,11 +49,12 @@ export class Failure extends Error {
 
   /** Classifies a member's error. An `ended` event has no HTTP status. */
   static fromError({ code, message, reason }: ErrorBody, status = 0): Failure {
-    if (TEMPORARY.includes(code)) return new Failure("temporary", message, code);
+    if (reason === "") reason = undefined;
+    if (TEMPORARY.includes(code)) return new Failure("temporary", message, code, reason);
     const isKnown = code === "disk_full" || code === "invalid_argument" || SERVER_FAULTS.includes(code);
     const kind = code === "unknown" || (status >= 500 && !isKnown) ? "ambiguous" : "rejected";
     if (status === 404 && code === "invalid_argument") reason = UNKNOWN_METHOD;
-    return new Failure(kind, message, code, reason === "" ? undefined : reason);
+    return new Failure(kind, message, code, reason);
   }
 
   /** Classifies a response that is not a success. Without an error body, a proxy may have sent it. */
@@ -67,7 +71,7 @@ export class Failure extends Error {
   }
 
   get suggestsAnotherMember(): boolean {
-    return this.kind !== "rejected" && !BUSY.includes(this.code);
+    return this.kind !== "rejected" && !BUSY.includes(this.code) && this.reason !== LOCKS_PAUSED;
   }
 
   get concernsCredentials(): boolean {

@@ -24,7 +24,9 @@ export interface Transacted {
   steps: { deleted?: Int64; range?: { entries: KeyValue[]; more: boolean }; transaction?: Transacted }[];
 }
 
-export type Holders = { token: Int64; owner: string; value: string; askedToResign: boolean }[];
+export type Holders = {
+  token: Int64; owner: string; value: string; valueRevision?: Int64; askedToResign: boolean;
+}[];
 export interface LockState { holders: Holders }
 export interface Grant { token: Int64; revision: Int64; outerLease?: Int64; runStarted?: boolean }
 
@@ -69,7 +71,7 @@ export interface Responses {
   "locks/cancel": object;
   "locks/downgrade": { token: Int64 };
   "locks/enqueue": Grant;
-  "locks/proclaim": object;
+  "locks/proclaim": { revision: Int64 };
   "locks/release": object;
   "locks/show": { locks: LockState[] };
   "locks/startRun": object;

@@ -6,8 +6,8 @@ import math
 
 from ._clock import now
 from ._core import Core
-from ._errors import (STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
-                      code_of, is_transient, rejected, unavailable)
+from ._errors import (LOCKS_PAUSED, STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
+                      code_of, is_transient, reason_of, rejected, unavailable)
 from ._lease_state import SPARE_LEVEL, Claim, ClaimState, Lease
 from ._model import Json
 from ._nesting import inherited_leases, inherited_lock
@@ -223,7 +223,8 @@ class Acquisition:
         """The cleanup undoes a claim, but not a `once` run. A response settles only the claim of its own lease."""
         if "once" in self._terms and (self._may_have_lost_grant or (self._may_have_claim() and not is_settled)):
             return UnknownOutcomeError(f"the run {self._terms['once']!r} may have been granted to this client: {error}")
-        return error
+        # A timeout would suggest that another client holds the lock.
+        return unavailable(error) if reason_of(error) == LOCKS_PAUSED else error
 
     async def _request(self, deadline: float, end: float) -> None:
         """Returns when the lock is granted. `deadline` limits the lease grant, and `end` limits all steps."""

@@ -43,6 +43,7 @@ _CLASSES = {"invalid_argument": InvalidArgumentError, "lock_held": LockBusyError
 _TEMPORARY = {"unavailable", "not_leader", "not_committed", "stopping", "overloaded", "session_window_full"}
 AUTH_CODES = {"not_logged_in", "invalid_token", "wrong_password", "permission_denied"}
 UNSUPPORTED_CODES = {"not_enabled", "invalid_argument"}  # for a field above the cluster's feature level
+LOCKS_PAUSED = "locks_paused"  # the reason while a restored cluster grants no locks
 HISTORY_CODES = {"compacted", "history_changed"}
 # Any other rejection proves nothing about an earlier attempt of the same write.
 STATE_MACHINE_CODES = {"key_not_found", "revision_mismatch", "lease_not_found", "lock_held", "lease_exists",

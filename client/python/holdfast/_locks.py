@@ -9,7 +9,7 @@ from collections.abc import Callable
 from ._acquisition import Acquisition, withdraw
 from ._clock import now
 from ._core import Core, Resource
-from ._errors import HoldfastError, LockLostError, RejectedError, code_of, invalid, reason_of
+from ._errors import HoldfastError, LockLostError, RejectedError, code_of, invalid, is_transient, reason_of
 from ._holders import HolderWatch
 from ._lease_state import Claim, ClaimState
 from ._leases import Send
@@ -220,14 +220,6 @@ class Hold(Resource):
             if token == claim.token and not claim.is_downgrading:
                 raise self._lose()
 
-    async def proclaim(self, value: str, deadline: float) -> None:
-        self._held_claim()
-        try:
-            await self.core.writer.write("locks/proclaim", {"lock": self.name, "token": self.token, "value": value},
-                                         deadline)
-        except RejectedError as error:
-            raise self._lose_if_rejected(error) from None
-
     def _lose_if_rejected(self, error: RejectedError) -> HoldfastError:
         is_lost = error.code in ("not_holder", "lock_not_found", "lease_not_found")
         return self._lose() if is_lost else error
@@ -337,11 +329,13 @@ class Hold(Resource):
 
 
 class Candidacy(Hold):
-    """A hold of an election, which also watches for a request to resign."""
+    """A hold of an election, which also watches for a request to resign and for a value that a restore has undone."""
 
     is_asked_to_resign = False
     on_resign: Callable[[], object] | None = None
     _watch: HolderWatch | None = None
+    _value = ""  # the newest known proclamation
+    _value_revision = 0
 
     def is_interrupted(self) -> bool:
         return self.is_asked_to_resign
@@ -351,12 +345,39 @@ class Candidacy(Hold):
         self._watch = HolderWatch(self.core, self.name, self._on_holders)
         self._watch.start()
 
+    async def proclaim(self, value: str, deadline: float) -> None:
+        self._held_claim()
+        try:
+            done = await self.core.writer.write("locks/proclaim", {"lock": self.name, "token": self.token, "value": value}, deadline)
+        except RejectedError as error:
+            raise self._lose_if_rejected(error) from None
+        self._remember(value, int(done["revision"]))
+
+    def _remember(self, value: str, revision: int) -> None:
+        if revision >= self._value_revision:
+            self._value, self._value_revision = value, revision
+
+    async def _proclaim_again(self) -> None:
+        """The cluster ignores the request if it has a newer value."""
+        request = {"lock": self.name, "token": self.token, "value": self._value, "valueRevision": self._value_revision}
+        while self._is_held:
+            try:
+                await self.core.transport.call("locks/proclaim", request)
+            except HoldfastError as error:
+                if is_transient(error):
+                    continue
+            return
+
     def _on_holders(self, holders: list[Json]) -> None:
         for holder in holders:
-            self._on_holder(holder)
+            if int(holder["token"]) == self.token:
+                self._on_holder(holder)
 
     def _on_holder(self, holder: Json) -> None:
-        if int(holder["token"]) == self.token and holder["askedToResign"]:
+        self._remember(holder["value"], int(holder.get("valueRevision", 0)))
+        if holder["value"] != self._value:
+            self.core.runtime.spawn(self._proclaim_again())
+        if holder["askedToResign"]:
             self._successor = holder["successor"]
             was_asked, self.is_asked_to_resign = self.is_asked_to_resign, True
             if not was_asked and self.on_resign:

@@ -180,7 +180,7 @@ class Leadership(Lock):
 
     def proclaim(self, value: str) -> None:
         """Changes the value that observers receive."""
-        hold = self._resource
+        hold = cast(Candidacy, self._resource)
         _run(self._write(partial(hold.proclaim, value)))
 
 

@@ -11,8 +11,8 @@ from typing import TypeVar
 
 from ._clock import now
 from ._connection import Connection
-from ._errors import (STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
-                      code_of, invalid, is_transient, rejected, unavailable)
+from ._errors import (LOCKS_PAUSED, STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
+                      code_of, invalid, is_transient, reason_of, rejected, unavailable)
 from ._login import Login
 from ._members import FIRST_EVENT_TIMEOUT, Loan, Members, SilentStreamError, Use
 from ._model import Json
@@ -79,7 +79,7 @@ def error_from(body: Json, status: int) -> HoldfastError:
 
 
 def _leaves_member(error: HoldfastError) -> bool:
-    return is_transient(error) and code_of(error) not in _SAME_MEMBER_CODES
+    return is_transient(error) and code_of(error) not in _SAME_MEMBER_CODES and reason_of(error) != LOCKS_PAUSED
 
 
 async def _start(connection: Connection, method: str, body: bytes, token: str, deadline: float) -> None:

@@ -250,7 +250,7 @@ class Leadership(Lock):
         return cast(Candidacy, self._resource).is_asked_to_resign
 
     async def proclaim(self, value: str) -> None:
-        hold = self._resource
+        hold = cast(Candidacy, self._resource)
         await _run(self._write(partial(hold.proclaim, value)))
 
 

@@ -249,6 +249,9 @@ final class Acquisition<T> {
         if (mayBeGranted && request.runsOnce()) {
             return new UnknownOutcomeException("the run may have been used up, although lock \""
                     + request.name() + "\" is not held: " + error.getMessage());
+        } else if (error.reason().equals(Failure.LOCKS_PAUSED)) {
+            // A timeout would suggest that another client holds the lock.
+            return new RejectedException("unavailable", error.detail());
         } else if (request.isTry() && error.is("wait_timed_out")) {
             return new RejectedException(wasBusy ? "lock_held" : "unavailable", error.detail());
         }

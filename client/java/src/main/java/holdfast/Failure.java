@@ -5,6 +5,9 @@ import java.util.Set;
 
 /** The result of one unsuccessful attempt. The retry loops turn it into a {@link HoldfastException}. */
 final class Failure extends Exception {
+    /** The reason while a restored cluster grants no locks. */
+    static final String LOCKS_PAUSED = "locks_paused";
+
     private static final long serialVersionUID = 1;
     private static final Set<String> BUSY = Set.of("overloaded", "not_committed", "session_window_full");
     private static final Set<String> DOWN = Set.of("unavailable", "not_leader", "stopping");
@@ -120,7 +123,7 @@ final class Failure extends Exception {
     }
 
     boolean needsAnotherMember() {
-        return kind != Kind.REJECTED && !BUSY.contains(code);
+        return kind != Kind.REJECTED && !BUSY.contains(code) && !reason.equals(LOCKS_PAUSED);
     }
 
     /** Only such a rejection is also the outcome of the earlier attempts of the same write. */
