@@ -395,6 +395,9 @@ class Members(unittest.TestCase):
             cluster.await_ready("n1")
             register("e")
             self.assertEqual(types_before("e").count("cluster_restored"), 1)
+            restored = next(event for event in cluster.ok("events")["events"] if event["type"] == "cluster_restored")
+            self.assertRegex(restored["detail"], r"of the preceding \d+[sm] are lost")
+            self.assertEqual(cluster.ok("events", "--kind", "service")["complete_since"], {"service": restored["time"]})
 
     @in_background
     def test_locks_are_listed_without_a_quorum(self):

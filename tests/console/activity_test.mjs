@@ -134,6 +134,17 @@ test("an open page replaces its events after a restore", async (t) => {
   await restored.stop();
 });
 
+test("a restored cluster shows its lock pause and the period that was lost", async (t) => {
+  const backup = join(cluster.directory, "paused.backup");
+  await cluster.cli("snapshot", "save", backup);
+  const restored = await startCluster({ options: ["--restore", backup, "--restore-lock-pause", "1h"] });
+  const page = await openPage(t, restored);
+  await page.getByRole("heading", { name: "The cluster grants no locks yet" }).waitFor();
+  await expectText(page.getByRole("main"), /Locks paused after a restore/);
+  await goTo(page, "#/activity");
+  await expectText(page.getByRole("main"), /Cluster restored.*of the preceding \d+[sm] are lost/);
+});
+
 test("a user sees only the events of what the user may read", async (t) => {
   const login = await cluster.addUser("ana", [["read", "keys:jobs/"]]);
   await cluster.enableAuth();

@@ -67,7 +67,8 @@ export function HolderCard({ lock, report, onAction }: Props & { onAction: (acti
           No client holds this lock.
           {lock.queue.length > 0 &&
             !isKept &&
-            " It is reserved for the first waiter, which also waits for another lock."}
+            " It is reserved for the first waiter, which waits for another lock or for the end of the " +
+              "lock pause after a restore."}
         </p>
       </Card>
     );

@@ -162,6 +162,13 @@ const BY_CONDITION: Record<string, Advice> = {
     commands: ["timedatectl"],
     manual: "operating/runbook.md, “A clock is wrong”",
   },
+  locks_paused: {
+    title: "Locks paused after a restore",
+    action:
+      "Wait until the pause ends, so that the holders of the lost cluster can stop. Waiters stay in their " +
+      "queues. Keys, services and held locks work normally.",
+    manual: "operating/backups.md, “The lock pause”",
+  },
   state_disputed: {
     title: "State differs",
     action:

@@ -86,6 +86,7 @@ function verdictOnMembers(snapshot: Snapshot): Verdict {
   }
   if (members.some(isOutOfMemory)) return bad("The cluster rejects new data", "The memory quota is used up.");
   const detail = describeTolerance(snapshot);
+  if (anyHas("locks_paused")) return { tone: "warn", title: "The cluster grants no locks yet", detail };
   if (members.some((member) => member.conditions.length > 0) || reducedToleranceOf(snapshot)) {
     return { tone: "warn", title: "The cluster works, but needs attention", detail };
   }

@@ -31,7 +31,14 @@ function Role({ member, leader }: { member: Member; leader: string }) {
   return <>{campaigns ? "Candidate" : "Follower"}</>;
 }
 
-const MILD_CONDITIONS = ["low_memory", "behind", "clock_skew", "not_voting", ...LIMIT_WARNINGS];
+const MILD_CONDITIONS = [
+  "low_memory",
+  "behind",
+  "clock_skew",
+  "locks_paused",
+  "not_voting",
+  ...LIMIT_WARNINGS,
+];
 
 function Conditions({ member }: { member: Member }) {
   const causes = causesOf(member);

@@ -6,7 +6,7 @@ import { LIMIT_WARNINGS } from "./advice";
 import type { Snapshot } from "./snapshot";
 
 /** Conditions that do not keep a member from leading. */
-const HARMLESS = ["low_memory", "clock_skew", ...LIMIT_WARNINGS];
+const HARMLESS = ["low_memory", "clock_skew", "locks_paused", ...LIMIT_WARNINGS];
 
 /** Returns the names of the voters that are fit to lead. All members have low memory together. */
 export function successorsOf({ members, leader }: Snapshot): string[] {
