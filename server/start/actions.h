@@ -55,7 +55,9 @@ struct Force {
 // These actions end the start.
 
 /// Runs the member in the directory.
-struct Resume {};
+struct Resume {
+  bool vacuums = false;
+};
 /// Runs a new member. Its identity is stored once its ports are bound.
 struct Create {
   storage::Identity identity;

@@ -73,7 +73,7 @@ Result<DirectoryFacts> inspect_directory(const Options& options, const DiskPorts
   facts.has_etcd_run = *has_run;
   if (auto usable = disk.directory->check_usable(); !usable) facts.fault = usable.error();
   if (has(storage::kLogFile) || (creates && !facts.has_lost_log)) {
-    const auto opened = open_log(disk, ports, options.vacuum && !facts.fault);
+    const auto opened = open_log(disk, ports, /*vacuums=*/false);
     if (!opened && !facts.fault) facts.fault = opened.error();
   }
   if (!disk.log || !disk.log->identity()) return facts;

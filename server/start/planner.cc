@@ -118,7 +118,7 @@ Planner::Action Planner::resume() {
   if (auto current = check_import_is_current(options_, facts_); !current)
     return action::Refuse{current.error()};
   note_unused_restore(stored().identity, !stored().is_unwritten);
-  return action::Resume{};
+  return action::Resume{.vacuums = options_.vacuum && !restart_.is_reload};
 }
 
 void Planner::note_unused_restore(const storage::Identity& identity, bool is_written) {
@@ -197,7 +197,8 @@ Planner::Action Planner::check_admission() {
     return then(&Planner::apply, action::Wait{waiting->reason});
   if (const auto* const joining = std::get_if<node::Join>(&admission)) {
     const node::MemberReport& leader = joining->leader;
-    notices_.push_back({LogLevel::kInfo, "admitted", leader.name, "leader"});
+    notices_.push_back({LogLevel::kInfo, "admitted", leader.name});
+    notices_.back().key = "leader";
     const MemberId id = node::find_named(*leader.committed, name())->id;
     chosen_ = {{leader.cluster, id, name(), "", *leader.committed, leader.founders}};
     const bool has_data = self_.data == node::DataState::kWritten || facts_.directory.has_lost_log;

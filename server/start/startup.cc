@@ -48,9 +48,7 @@ struct Performer {
       facts.restore_file = identify_backup(options.restore);
     close_log();
     disk.directory.reset();  // It may have been renamed.
-    auto found = inspect_directory(options, ports, inspect.creates, disk);
-    options.vacuum = false;
-    return store_fact(std::move(found), facts.directory);
+    return store_fact(inspect_directory(options, ports, inspect.creates, disk), facts.directory);
   }
 
   Result<void> operator()(const action::ReadBackups& read) {
@@ -112,9 +110,11 @@ struct Performer {
   Result<void> operator()(const action::Force& force) { return force_new_cluster(disk, force.record); }
   Result<void> operator()(const action::Refuse& refusal) { return fail(refusal.error); }
 
-  Result<void> operator()(const action::Resume& /*resume*/) {
+  Result<void> operator()(const action::Resume& resume) {
     disk.identity = *disk.log->identity();
-    return {};
+    if (!resume.vacuums) return {};
+    close_log();
+    return open_log(disk, ports, /*vacuums=*/true);
   }
 
   Result<void> operator()(const action::Create& create) {
@@ -129,7 +129,7 @@ struct Performer {
     disk.space.reset();
   }
 
-  Options options;
+  const Options& options;
   const PortEncryption& encryption;
   net::EventLoop& loop;
   const DiskPorts ports;
@@ -150,15 +150,14 @@ Result<Disk> start_up(const Options& options, const Restart& restart, const Port
   StartFacts facts;
   facts.nonce = hex(std::uint64_t{std::random_device()()} << 32 | std::random_device()());
   Performer performer{options, encryption, loop, std::move(ports), lobby, logging, facts, disk};
-  performer.options.vacuum = options.vacuum && !restart.is_reload;
   Planner planner(options, restart, facts);
   while (!planner.has_ended()) {
     facts.now = loop.now();
     if (!options.automatic.address.empty()) facts.member_count = count.at(facts.now);
-    if (auto done = std::visit(performer, planner.next()); !done) {
-      Error error = done.error();
-      if (!planner.has_ended()) error.message = fit_advice(options, error.message);
-      return fail(std::move(error));
+    const Planner::Action next = planner.next();
+    if (const auto done = std::visit(performer, next); !done) {
+      if (std::holds_alternative<action::Refuse>(next)) return fail(done.error());
+      return fail(done.error().code, fit_advice(options, done.error().message));
     }
   }
   for (const StartNotice& notice : planner.notices())
