@@ -40,7 +40,7 @@ std::optional<milliseconds> LockPause::decide(Instant now, bool is_supported) {
   const milliseconds pause = std::clamp(needed, options_.min_lock_pause, options_.max_lock_pause);
   if (pause == milliseconds(0)) return pause;
   const bool is_replicated = is_supported || machine_.feature_level() >= state::level::kLockPause;
-  if (!delays_service()) report(pause, needed, is_replicated);
+  if (is_replicated || !delays_service()) report(pause, needed, is_replicated);
   if (!is_replicated && HOLDFAST_SEEDED_BUG(mixed_cluster_skips_the_pause)) return milliseconds(0);
   delayed_until_ = is_replicated ? kNever : std::min<Instant>(delayed_until_, now + pause);
   return is_replicated ? std::optional(pause) : std::nullopt;
@@ -51,7 +51,8 @@ void LockPause::report(milliseconds pause, milliseconds needed, bool is_replicat
       is_replicated
           ? "no locks are granted for this time, so that the holders from before the restore can stop"
           : "no requests are served for this time, so that the lock holders from before the restore can "
-            "stop; only locks are paused once all members run this version without --hold-feature-level";
+            "stop; only locks are paused once all members are connected and run this version without "
+            "--hold-feature-level";
   logging_.write(is_replicated ? LogLevel::kInfo : LogLevel::kWarn, "locks_paused",
                  {{"pause", duration_text(pause)}, {"explanation", explanation}});
   if (pause >= needed) return;

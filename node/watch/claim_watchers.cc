@@ -66,6 +66,8 @@ ClaimsBatch ClaimWatchers::snapshot(lock::ClaimGroup group) const {
   const lock::LockTable& locks = machine_.locks();
   const Revision revision = machine_.revision();
   ClaimsBatch batch{{}, revision};
+  // The old cluster may have ended a restored hold. A waiter that misses its claim repeats its request.
+  const bool hides_holders = locks.paused_until() || machine_.backup_made() != 0;
   const auto add = [&](const std::string& name, const auto& claim, Token token, UserId user) {
     if (lock::claim_group_of(claim.attempt) == group)
       batch.claims.push_back({name, claim.lease, claim.attempt, token, revision, user});
@@ -75,7 +77,7 @@ ClaimsBatch ClaimWatchers::snapshot(lock::ClaimGroup group) const {
       const lock::Lock& claimed = locks.all().at(name);
       if (claim.holds) {
         const lock::Holder& holder = claimed.holders.at(Token(claim.number));
-        add(name, holder, holder.token, UserId());
+        if (!hides_holders) add(name, holder, holder.token, UserId());
       } else {
         const lock::Waiter& waiter = claimed.queue.waiters().at(claim.number);
         add(name, waiter, Token(), waiter.user);

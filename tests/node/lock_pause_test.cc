@@ -1,5 +1,6 @@
 #include "node/leader/lock_pause.h"
 
+#include "node/watch/claim_watchers.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/state/checkpoint_disk.h"
@@ -151,6 +152,17 @@ TEST_CASE_METHOD(PausedCluster, "a wait that ends during the lock pause names th
   REQUIRE_FALSE(outcome);
   CHECK(outcome.error().code == Errc::kWaitTimedOut);
   CHECK(outcome.error().reason == Reason::kLocksPaused);
+}
+
+TEST_CASE_METHOD(PausedCluster, "a watch of claims delivers no restored grant during the lock pause") {
+  acquire("held", grant(), true, (std::uint64_t{1} << 32) + 1);
+  restore();
+  ClaimWatchers watchers(machine, options.bounds, [](WatchId) {});
+  watchers.open(WatchId(1), 1);
+  CHECK(watchers.take(WatchId(1)).claims.empty());
+  pass(seconds(10));
+  watchers.open(WatchId(2), 1);
+  CHECK(watchers.take(WatchId(2)).claims.size() == 1);
 }
 
 }  // namespace holdfast::node
