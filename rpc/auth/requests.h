@@ -28,7 +28,9 @@ struct LogIn {
 
   using Declaration = Declare<"log_in", IssuedToken, level::kFirst, Limits::kValidated, Filter::kNone,
                               Has::kPasswordUser, Has::kAuditCategory, Has::kAudit>;
-  Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
+  Route route() const {
+    return Route::read(serializable ? AnsweredBy::kThisMember : AnsweredBy::kLeader, serializable);
+  }
   void add_uses(Uses&) const {}
   const std::string& password_user() const { return user; }
   AuditCategory audit_category() const { return AuditCategory::kLogin; }

@@ -6,7 +6,7 @@ from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually
 
 
 class DiskFailure(unittest.TestCase):
-    def test_a_leader_whose_disk_goes_away_ends_with_74_and_loses_nothing_acknowledged(self):
+    def test_a_leader_whose_disk_fails_ends_with_74_and_loses_nothing_acknowledged(self):
         with Cluster() as cluster:
             leader = cluster.leader()
             others = [name for name in cluster.names if name != leader]
@@ -15,7 +15,10 @@ class DiskFailure(unittest.TestCase):
                 cluster.ok("put", key, "v")
 
             directory = cluster.dir / leader
+            cluster.kill(leader, signal.SIGSTOP)
             directory.rename(directory.with_suffix(".unplugged"))
+            directory.symlink_to(directory)  # Every access fails, but no file is known to be missing.
+            cluster.kill(leader, signal.SIGCONT)
             self.assertEqual(cluster.servers[leader].wait(PATIENCE), 74)
             last = cluster.log(leader).splitlines()[-1]
             self.assertIn("event=storage_failed", last)
@@ -25,6 +28,7 @@ class DiskFailure(unittest.TestCase):
             self.assertLessEqual(set(acknowledged), {entry["key"] for entry in kept["entries"]})
 
             # With its disk it comes back with the same options, and holds all of it too.
+            directory.unlink()
             directory.with_suffix(".unplugged").rename(directory)
             cluster.start(leader)
             cluster.await_ready(leader)
