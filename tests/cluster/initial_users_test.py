@@ -171,14 +171,18 @@ class Restore(UsersCase):
     def test_a_member_warns_if_the_leader_restores_without_the_passwords(self) -> None:
         with secured(members=2) as cluster:
             cluster.ok_as("root", "snapshot", "save", cluster.dir / "backup")
-            for name in cluster.names:
-                cluster.kill(name)
-                shutil.rmtree(cluster.dir / name)
-            cluster.options += ["--restore", cluster.dir / "backup"]
-            cluster.start("n1")
-            cluster.options += ["--restore-passwords", "--election-timeout", "30s"]  # so that n1 leads
-            cluster.start("n2")
-            cluster.await_log("n2", "event=restore_passwords_ignored")
+            common = [*cluster.options, "--restore", cluster.dir / "backup"]
+            # The first leader depends on the member IDs, so the members take turns with the option.
+            for chosen in cluster.names * 3:
+                for name in cluster.names:
+                    cluster.kill(name)
+                    shutil.rmtree(cluster.dir / name)
+                for name in cluster.names:
+                    cluster.options = [*common, "--restore-passwords"] if name == chosen else common
+                    cluster.start(name)
+                if "role=leader" not in cluster.await_log(chosen, "event=ready"):
+                    break
+            cluster.await_log(chosen, "event=restore_passwords_ignored")
 
     def test_the_passwords_are_replaced_only_with_the_option_and_only_once(self) -> None:
         with secured() as cluster:
