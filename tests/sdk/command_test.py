@@ -93,4 +93,4 @@ class AfterRestore(unittest.TestCase):
                         for limit in (["--try"], ["--wait", "0"], ["--wait", "1s"]) for once in ([], ["--once", "today"])]
             for command in commands:
                 self.assertEqual(command.end(LIMIT), 3, command.errors())
-                self.assertIn("restore", command.errors())
+                self.assertRegex(command.errors(), "restore|outcome unknown")

@@ -155,10 +155,12 @@ export class Rpc {
 
   /** Repeats an attempt that throws Failure, and throws only the SDK's errors or the signal's reason. */
   async retry<T>(call: Call, attempt: () => Promise<T>): Promise<T> {
+    let problem: string | undefined; // The success of another call clears #lastProblem.
     for (let failures = 0, pauses = 0, logins = 0; ;) {
       const minimumMs = call.isAmbiguous || failures === 0 ? 0 : MIN_ATTEMPT_MS;
       if (call.signal.aborted || call.deadline - now() <= minimumMs) {
-        const cause: unknown = call.signal.aborted ? call.signal.reason : this.timedOut();
+        const cause: unknown = call.signal.aborted ? call.signal.reason
+          : timeoutAfter(this.#lastProblem ?? problem);
         throw call.isAmbiguous ? unknownOutcome(cause) : cause;
       }
       try {
@@ -168,6 +170,7 @@ export class Rpc {
         if (error.hasNewCredentials && ++logins <= MAX_LOGINS) continue;
         if (error.kind === "ambiguous") call.onAmbiguous?.();
         throwUnlessRepeatable(call, error);
+        problem = error.message;
         failures++;
         if (error.skipsPause) continue;
       }
@@ -234,8 +237,7 @@ export class Rpc {
     throw this.timedOut();
   }
 
-  readonly timedOut = (): RejectedError => new RejectedError("unavailable",
-    `the cluster did not complete the call in time${this.#lastProblem ? `: ${this.#lastProblem}` : ""}`);
+  readonly timedOut = (): RejectedError => timeoutAfter(this.#lastProblem);
 
   /** An outage also fills the queue, and is then the more useful cause to report. */
   readonly queueTimedOut = (): RejectedError => this.#lastProblem ? this.timedOut() : new RejectedError(
@@ -357,4 +359,9 @@ function throwUnlessRepeatable(call: Call, failure: Failure): void {
 
 function unknownOutcome(cause: unknown): UnknownOutcomeError {
   return new UnknownOutcomeError(`the write may have taken effect: ${messageOf(cause)}`, { cause });
+}
+
+function timeoutAfter(problem: string | undefined): RejectedError {
+  return new RejectedError("unavailable",
+    `the cluster did not complete the call in time${problem ? `: ${problem}` : ""}`);
 }
