@@ -150,6 +150,12 @@ const BY_CONDITION: Record<string, Advice> = {
     action: "Start all absent members. This member votes again once a leader or all voters have responded.",
     manual: "operating/runbook.md, “A member is in doubt”",
   },
+  files_lost: {
+    title: "Data files lost",
+    action: "Do not restart this member before you have saved a backup. Its memory may be the last copy.",
+    commands: ["holdfast status"],
+    manual: "operating/runbook.md, “Data files were deleted”",
+  },
   damaged: {
     title: "Damaged file",
     action: "Save a backup before you restart this member, then replace its data.",
