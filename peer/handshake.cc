@@ -51,10 +51,10 @@ std::string why_unknown(const Hello& hello, const Identity& self, const std::vec
   if (hello.name == self.name || std::any_of(peers.begin(), peers.end(), has_name)) {
     return "member " + name +
            " was removed from the cluster, and a new member has its name; to run as the new member, start it "
-           "with --join ENDPOINT --rejoin";
+           "with --rejoin";
   }
   return "member " + name + " was removed from the cluster, according to member '" + self.name +
-         "'; to bring it back, run holdfast member add, then start it with --join ENDPOINT --rejoin";
+         "'; to bring it back, run holdfast member add, then start it with --rejoin";
 }
 
 }  // namespace

@@ -42,6 +42,8 @@ std::string fit_advice(const Options& options, std::string message) {
   if (options.is_etcd_mode && message.find("--force-new-cluster=") != std::string::npos)
     message += ". To use --force-new-cluster, first convert etcd's flags with --print-config";
   constexpr const char* kRejoin = "--join ENDPOINT --rejoin";
+  // A peer's refusal is also logged as it is, so it names only the option that all these modes share.
+  replace_phrase(message, "it with --rejoin", std::string("it with ") + kRejoin);
   const std::string rejoin = options.is_etcd_mode ? std::string(kJoinWithEtcdFlags) + ", and --rejoin"
                              : options.joins_through_peers ? "--rejoin"
                                                            : kRejoin;

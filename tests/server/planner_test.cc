@@ -280,6 +280,12 @@ TEST_CASE("a crash after any action of a start does not change the outcome") {
   }
 }
 
+TEST_CASE("a peer's advice to rejoin is completed for the member's mode") {
+  const auto advice = [](const char* cell) { return fit_advice(options_in(cell), "start it with --rejoin"); };
+  CHECK(advice("") == "start it with --join ENDPOINT --rejoin");
+  CHECK_THAT(advice("ETCD"), Catch::Contains("=existing") && !Catch::Contains("--join"));
+}
+
 TEST_CASE("only a configuration that would bootstrap alone gets the warning, with advice for its mode") {
   for (const char* safe : {"CLUSTER", "JOIN", "AUTO_ONE", "DISCOVERY", "ETCD", "BACKUPS --empty-start wait"})
     CHECK_FALSE(lone_bootstrap_warning(options_in(safe)).has_value());
