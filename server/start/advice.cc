@@ -11,7 +11,7 @@ namespace holdfast::server {
 namespace {
 
 constexpr const char* kJoinWithEtcdFlags =
-    "--initial-cluster-state=existing, all members in --initial-cluster";
+    "--initial-cluster-state=existing (with all members in --initial-cluster)";
 
 bool replace_phrase(std::string& message, std::string_view phrase, std::string_view replacement) {
   const std::size_t at = message.find(phrase);
@@ -44,7 +44,7 @@ std::string fit_advice(const Options& options, std::string message) {
   constexpr const char* kRejoin = "--join ENDPOINT --rejoin";
   // A peer's refusal is also logged as it is, so it names only the option that all these modes share.
   replace_phrase(message, "it with --rejoin", std::string("it with ") + kRejoin);
-  const std::string rejoin = options.is_etcd_mode ? std::string(kJoinWithEtcdFlags) + ", and --rejoin"
+  const std::string rejoin = options.is_etcd_mode          ? std::string(kJoinWithEtcdFlags) + " and --rejoin"
                              : options.joins_through_peers ? "--rejoin"
                                                            : kRejoin;
   return replace_phrase(message, kRejoin, rejoin) ? message + join_conflicts(options) : message;

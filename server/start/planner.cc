@@ -83,6 +83,11 @@ Planner::Action Planner::rejoin() {
 Planner::Action Planner::reconsider() {
   const storage::Identity& identity = stored().identity;
   if (!stored().is_unwritten || !is_founder(identity)) return resume();
+  if (!options_.join.empty() && identity.membership.voters.size() > 1) {
+    notices_.push_back({LogLevel::kWarn, "join_ignored",
+                        "an earlier start made this member an initial member of a new cluster, which it has "
+                        "not seen start; to join a running cluster instead, add --rejoin"});
+  }
   const bool is_restored = !backup_of(identity).empty();
   // A member without backups gets this far while --empty-start holds back another member.
   if (is_automatic() && !options_.restore.empty() && !is_restored)

@@ -148,7 +148,7 @@ Planner::Action Planner::begin_recovery() {
   const bool is_alone =
       !members.is_joint() && members.voters.size() == 1 && members.voters[0].id == self_.member;
   if (is_alone && stored().copy.empty())
-    return skip_recovery("this is the only member of its cluster, so it already has a quorum");
+    return skip_recovery("this is the only voter of its cluster, so it already has a quorum");
   if (auto same = check_identity(stored().identity, options_); !same) return action::Refuse{same.error()};
   // The peer port opens first, so of two members that force at the same time, at least one sees the other.
   self_.is_forcing = true;
