@@ -126,7 +126,7 @@ class LostFiles(unittest.TestCase):
             token_file = cluster.variables.pop("HOLDFAST_TOKEN_FILE")
             members = cluster.ok_as("root", "status")["members"]
             self.assertEqual([member["conditions"][0]["name"] for member in members], ["files_lost"] * 3)
-            newest = max(members, key=lambda member: member["applied"])["endpoint"]
+            newest = max(members, key=lambda member: member["applied_index"])["endpoint"]
             save = ("snapshot", "save", "--serializable", cluster.dir / "backup")
             self.assertIn(b"authentication required", cluster.run(*save, endpoints=newest).err)
             cluster.ok_as("root", *save, endpoints=newest)

@@ -190,7 +190,11 @@ TEST_CASE_METHOD(DamagedFollower,
   node.withdraw("has no files");
   CHECK(node.machine().applied() == node.status().last);
   transport.sent.clear();
-  pass(node, seconds(100));
+  loop.pass(seconds(100));
+  loop.set_alarm(kNever);
+  node.on_alarm();
+  settle();
+  CHECK(loop.alarm() > loop.now());
   CHECK(transport.sent.empty());
   CHECK(exits == 0);
 }
