@@ -12,8 +12,7 @@ namespace {
 
 /// How long a holder of the old cluster may still be at work, as far as the backup shows.
 milliseconds needed_lock_pause(const state::Tables& tables) {
-  milliseconds needed =
-      HOLDFAST_SEEDED_BUG(pause_ignores_finished_claims) ? milliseconds(0) : tables.lock_ttl.value();
+  milliseconds needed = tables.lock_ttl.value();
   const auto include = [&](const auto& claim) {
     const lease::Lease* const lease = tables.leases.find(claim.lease);
     needed = std::max(needed, (lease != nullptr ? lease->ttl : milliseconds(0)) + claim.terms.delay);
