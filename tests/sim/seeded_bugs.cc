@@ -248,7 +248,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"downgrade_looks_like_a_loss", "a renewal that crosses a downgrade reports a loss", 400,
        kFirstClientSeed},
       {"header_has_the_local_revision", "a lagging follower reports its own revision for a forwarded call",
-       50, kFirstClientSeed},
+       200, kFirstClientSeed},
       {"new_acquisition_keeps_older_claims", "a request inherits the token of a claim that a restore revived",
        1000, kFirstClientSeed},
       {"outdated_acquire_is_applied", "a late copy of an earlier acquisition takes a lock", 50,
