@@ -84,6 +84,25 @@ Admission await_bootstrap(const MemberPattern& pattern, const MemberReport& self
   return Bootstrap{};
 }
 
+/// An unwritten member may already be a voter that its cluster needs, so a stray volume of another cluster
+/// must not drive it out. Without a leader to join, waiting for all responses delays nothing, because a
+/// bootstrap needs them too.
+bool may_abandon_bootstrap(const MemberPattern& pattern, const MemberReport& self,
+                           const std::vector<const MemberReport*>& peers) {
+  if (self.data != DataState::kUnwritten) return false;
+  const auto is_counted = [&](const MemberReport& member) {
+    return pattern.ordinal_of(member.name) < self.member_count;
+  };
+  std::size_t responses = is_counted(self) ? 1 : 0;
+  bool has_leader = false;
+  for (const MemberReport* peer : peers) {
+    if (peer->cluster == self.cluster && peer->data == DataState::kWritten) return false;
+    if (peer->committed) has_leader = true;
+    if (is_counted(*peer)) ++responses;
+  }
+  return has_leader || responses >= self.member_count;
+}
+
 }  // namespace
 
 Admission decide_admission(const MemberPattern& pattern, const MemberReport& self,
@@ -107,9 +126,10 @@ Admission decide_admission(const MemberPattern& pattern, const MemberReport& sel
 
 bool must_leave(const MemberPattern& pattern, const MemberReport& self, const MemberReports& reports) {
   const std::vector<const MemberReport*> peers = sort_responses(pattern, self, reports).reports;
+  const bool may_abandon = may_abandon_bootstrap(pattern, self, peers);
   return std::any_of(peers.begin(), peers.end(), [&](const MemberReport* peer) {
     if (peer->cluster == self.cluster) return peer->committed && !is_listed(*peer->committed, self);
-    if (self.data != DataState::kUnwritten || peer->data == DataState::kEmpty) return false;
+    if (!may_abandon || peer->data == DataState::kEmpty) return false;
     // Ordinal 0 chooses another cluster ID if it loses its disk before any other member has learned the ID.
     const bool is_superseded = peer->data == DataState::kWritten || peer->name == pattern.name_of(0);
     // The survivor of a forced recovery is the only initial member, and its unwritten log follows real data.
