@@ -19,6 +19,17 @@ constexpr milliseconds kInquiryReadTimeout{1'000};
 constexpr milliseconds kInquiryPause{500};
 constexpr milliseconds kAutomaticChangeTimeout{10'000};
 
+/// Returns: nothing unless the process has the name and the address of one ordinal.
+std::optional<std::size_t> ordinal_of_process(const MemberPattern& pattern, const MemberReport& process) {
+  const auto ordinal = pattern.ordinal_of(process.name);
+  return ordinal && process.peer_address == pattern.address_of(*ordinal) ? ordinal : std::nullopt;
+}
+
+/// Whether the process is empty, or has the data of a removed member of this cluster.
+bool needs_admission(const MemberReport& process, ClusterId cluster, const raft::Membership& membership) {
+  return process.data == DataState::kEmpty || (process.cluster == cluster && !is_listed(membership, process));
+}
+
 }  // namespace
 
 MembershipManager::MembershipManager(Options options, Ports ports, Node& node, LogSink& logging)
@@ -51,17 +62,18 @@ void MembershipManager::tick() {
 
 void MembershipManager::receive_inquiry(const MemberReport& inquiry, Callback<void(MemberReport)> respond) {
   if (!node_.is_leader() || inquiry.member_count == 0) return respond(report());
-  const auto ordinal = options_.pattern ? options_.pattern->ordinal_of(inquiry.name) : std::nullopt;
-  if (ordinal && inquiry.peer_address == options_.pattern->address_of(*ordinal)) {
-    const bool is_removed =
-        inquiry.cluster == options_.self.cluster && !is_listed(node_.membership(), inquiry);
+  if (const auto ordinal = options_.pattern ? ordinal_of_process(*options_.pattern, inquiry) : std::nullopt) {
+    const bool applies = needs_admission(inquiry, options_.self.cluster, node_.membership());
     // An admitted process has stopped applying, or it would replace itself if its start were slow.
     const raft::Member* const entry = find_named(node_.membership(), inquiry.name);
     const bool is_admitted = entry != nullptr && entry->data_id.empty();
     if (is_admitted) {
       applicants_.erase(*ordinal);
-    } else if (inquiry.data == DataState::kEmpty || is_removed) {
+    } else if (applies && entry == nullptr) {
       applicants_[*ordinal] = ports_.now();
+    } else if (applies) {
+      // The inquiry may have been sent before the recorded member joined. A response cannot be that old.
+      ask_peers();
     }
   }
   // The peer may give up its data because of the response, so a deposed leader must not send a membership.
@@ -78,8 +90,19 @@ void MembershipManager::ask_peers() {
   next_inquiry_ = kNever;
   const MemberPattern& pattern = *options_.pattern;
   const std::size_t count = std::max(ports_.member_count(), ordinals_in_use(pattern, node_.membership()));
-  ports_.ask(pattern.addresses(count), report(),
-             lifetime_.guard([this](MemberReports reports) { receive_reports(reports); }));
+  auto receive = [this, asked_at = ports_.now(), before = node_.membership()](MemberReports reports) {
+    for (const Result<MemberReport>& peer : reports) {
+      if (!peer || peer->member_count == 0 || !needs_admission(*peer, options_.self.cluster, before))
+        continue;
+      const auto ordinal = ordinal_of_process(*options_.pattern, *peer);
+      const raft::Member* const entry = find_named(before, peer->name);
+      if (ordinal && entry != nullptr && !entry->data_id.empty() &&
+          raft::is_member(node_.membership(), entry->id))
+        applicants_[*ordinal] = asked_at;
+    }
+    receive_reports(reports);
+  };
+  ports_.ask(pattern.addresses(count), report(), lifetime_.guard(std::move(receive)));
 }
 
 void MembershipManager::receive_reports(const MemberReports& reports) {
@@ -88,9 +111,7 @@ void MembershipManager::receive_reports(const MemberReports& reports) {
   for (const Result<MemberReport>& peer : reports) {
     if (!peer || (peer->data != DataState::kEmpty && peer->cluster != options_.self.cluster)) continue;
     // With stale DNS, an empty member of another cluster can respond under the same name.
-    const auto ordinal = options_.pattern->ordinal_of(peer->name);
-    const bool is_own_peer = ordinal && peer->peer_address == options_.pattern->address_of(*ordinal);
-    if (is_own_peer || HOLDFAST_SEEDED_BUG(foreign_count_confirms_growth))
+    if (ordinal_of_process(*options_.pattern, *peer) || HOLDFAST_SEEDED_BUG(foreign_count_confirms_growth))
       member_counts_[peer->name] = peer->member_count;
   }
   if (node_.is_stopping() || !must_leave(*options_.pattern, report(), reports)) return;
