@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <string>
 
 #include "tests/catch.h"
@@ -28,13 +29,35 @@ TEST_CASE("no seed breaks a promise") {
   for (std::size_t i = 0; i < kFirstCatalogFigure; ++i) {
     const auto figure = static_cast<Figure>(i);
     INFO("figure " << name_of(figure));
-    // A lone copy needs a cluster that grew from one member. The records of most runs are forgotten before
-    // they expire. Most services have used an address before its instance is lost.
-    const bool is_rare =
-        figure == Figure::kLoneCopy || figure == Figure::kRunRepeated || figure == Figure::kLastKnownTaken;
-    const std::uint64_t least = is_rare ? 1 : 10;
+    if (figure == Figure::kLoneCopy || figure == Figure::kRunRepeated) continue;  // see the next test
+    // Most services have used an address before its instance is lost.
+    const std::uint64_t least = figure == Figure::kLastKnownTaken ? 1 : 10;
     CHECK(figures[i] >= kSeeds / 600 * least);
   }
+}
+
+/// Runs only the suitable worlds, until the figure occurs in one of them.
+template <typename Predicate>
+bool occurs(Figure figure, Predicate is_suitable) {
+  for (std::uint64_t seed = kSeeds + 1; seed <= 10'000; ++seed) {
+    if (!is_suitable(draw_options(seed))) continue;
+    INFO("replay: holdfast-sim --seed " << seed << " --trace");
+    const WorldResult result = run(seed);
+    REQUIRE((result.failure ? result.failure->what : "") == "");
+    if (result.figures[static_cast<std::size_t>(figure)] > 0) return true;
+  }
+  return false;
+}
+
+TEST_CASE("the rarest situations occur, and break no promise") {
+  // A lone copy needs a cluster that grew from one member.
+  CHECK(occurs(Figure::kLoneCopy, [](const WorldOptions& options) {
+    return options.voters == 1 && options.churn.spares > 1 && options.faults.older_copy > 0;
+  }));
+  // A cleanup forgets the records of most runs before they expire.
+  CHECK(occurs(Figure::kRunRepeated, [](const WorldOptions& options) {
+    return !options.has_cleanup && std::ranges::count(options.lockers_with_modes, Locker::Kind::kRuns) > 1;
+  }));
 }
 
 TEST_CASE("a slow disk, a wrong clock or a damaged checkpoint stays the problem of its member") {
