@@ -54,9 +54,9 @@ TEST_CASE("the rarest situations occur, and break no promise") {
   CHECK(occurs(Figure::kLoneCopy, [](const WorldOptions& options) {
     return options.voters == 1 && options.churn.spares > 1 && options.faults.older_copy > 0;
   }));
-  // A cleanup forgets the records of most runs before they expire.
+  // Only worlds with a cleanup have runs that expire, and the cleanup forgets most of them earlier.
   CHECK(occurs(Figure::kRunRepeated, [](const WorldOptions& options) {
-    return !options.has_cleanup && std::ranges::count(options.lockers_with_modes, Locker::Kind::kRuns) > 1;
+    return options.has_cleanup && std::ranges::count(options.lockers_with_modes, Locker::Kind::kRuns) > 1;
   }));
 }
 
