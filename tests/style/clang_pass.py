@@ -24,7 +24,7 @@ import join_sources  # noqa: E402
 
 FLAGS = ["-std=c++20", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
          "-Wno-unused-function", "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DASIO_NO_DEPRECATED",
-         "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""',
+         "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""', '-DSTART_TABLE=""',
          "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE",  # asio does not detect the coroutines of Clang 14
          "-DHAVE_STDBOOL_H"]  # without it, ldns redefines bool for the rest of its batch
 # What a folder's own build defines.
