@@ -179,6 +179,7 @@ class Cluster:
             for name in self.names:
                 self.await_ready(name)
         except BaseException:
+            self.show_logs()
             self.close()
             raise
         return self

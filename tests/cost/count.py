@@ -100,10 +100,11 @@ class CountedCluster(WithUsers, Faulty):
         words = [str(self.program), *super().server_words(name)[1:]]
         if not self.counting:
             return words
-        # The long timeouts prevent a second election before the clocks stop.
+        # The long timeout prevents a second election before the clocks stop. All members have the same: if two campaign at the
+        # start and depose each other, only a member with the longest log can win the next election.
         return ["valgrind", "--tool=callgrind", f"--callgrind-out-file={self.dir / name}.counts", "--dump-before=getsid",
                 f"--separate-threads={'yes' if self.loop_only else 'no'}",
-                *words, "--election-timeout", "3s" if name == "n1" else "60s", "--heartbeat-interval", "500ms",
+                *words, "--election-timeout", "10s", "--heartbeat-interval", "500ms",
                 "--checkpoint-interval", "1h", "--slow", "1m"]
 
     def await_ready(self, name):
