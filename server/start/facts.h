@@ -54,7 +54,7 @@ struct DirectoryFacts {
   std::optional<Error> fault;  ///< the directory is marked as unusable, or its log cannot be read
   std::optional<ForcedRecord> forced;
   bool has_forced_state = false;  ///< new-cluster.db exists
-  bool has_lost_log = false;      ///< a checkpoint exists without a log
+  bool has_lost_log = false;      ///< a checkpoint exists, but the log is missing or empty
   bool has_set_aside = false;     ///< it contains the databases of an earlier member
   bool is_registered = false;     ///< a discovery has started and not finished
   bool has_etcd_data = false;

@@ -76,7 +76,12 @@ Result<DirectoryFacts> inspect_directory(const Options& options, const DiskPorts
     const auto opened = open_log(disk, ports, /*vacuums=*/false);
     if (!opened && !facts.fault) facts.fault = opened.error();
   }
-  if (!disk.log || !disk.log->identity()) return facts;
+  if (!disk.log) return facts;
+  if (!disk.log->identity()) {
+    // A first start creates state.db only after the identity, so this log has been truncated.
+    facts.has_lost_log = has(storage::kFirstCheckpointFile);
+    return facts;
+  }
   auto member = read_stored_member(options, disk);
   if (!member) return fail(member.error());
   facts.member = *std::move(member);

@@ -230,8 +230,8 @@ Planner::Action Planner::bootstrap() {
     return then(&Planner::check_bootstrap, action::ReadBackups{options_.restore});
   return refuse(Errc::kCorrupt,
                 "the data directory \"" + options_.data_dir.string() +
-                    "\" contains a checkpoint, but log.db is missing, and a new cluster needs "
-                    "an empty directory. " +
+                    "\" contains a checkpoint, but log.db is missing or empty, and a new cluster "
+                    "needs an empty directory. " +
                     storage::kReplaceMember);
 }
 

@@ -103,13 +103,15 @@ class Stage(Cluster):
         data_id = "" if kind == "none" else self.data_id()
         files = {"copy": ("copy", data_id), "unusable": ("unusable", "a reason"), "damaged": ("log.db", "damaged " * 1024),
                  "no-log": ("log.db", ""), "registered": ("discovery-id", "0" * 32), "set-aside": ("set-aside/log.db", ""),
-                 "etcd": ("member/snap/db", "pages"), "etcd-ran": ("etcd-mark", "other pages"),
+                 "empty-log": ("log.db", ""), "etcd": ("member/snap/db", "pages"), "etcd-ran": ("etcd-mark", "other pages"),
                  "interrupted": ("forced", f"digest\nn0\n{self.peer('n0')}\n1\n")}
         for name, text in (files[addition] for addition in additions):
             (self.data / name).parent.mkdir(parents=True, exist_ok=True)
             (self.data / name).write_text(text)
         if "no-log" in additions:
             (self.data / "log.db").unlink()
+        if "empty-log" in additions:
+            (self.data / "log.db-wal").unlink(missing_ok=True)
         if "interrupted" in additions:
             shutil.copy(self.dir / "BACKUP", self.data / "new-cluster.db")
         return data_id

@@ -83,13 +83,13 @@ Options options_in(const std::string& cell) {
 class StartWorld {
  public:
   explicit StartWorld(const StartRow& row) : row_(row), options_(options_in(row.options)) {
-    if (!has("none") && !has("half-forced") && !has("damaged") && !has("no-log")) add_member();
+    directory_.has_lost_log = has("no-log") || has("empty-log");
+    if (!has("none") && !has("half-forced") && !has("damaged") && !directory_.has_lost_log) add_member();
     if (has("unusable")) directory_.fault = {Errc::kStateDiffers, "a reason"};
     if (has("damaged")) directory_.fault = {Errc::kCorrupt, storage::kReplaceMember};
     directory_.has_forced_state = has("interrupted") || has("half-forced");
     if (directory_.has_forced_state || has("survivor") || has("follower"))
       directory_.forced = {storage::kNewClusterFile, has("follower") ? "n1" : "n0", "127.0.0.10:2380", "1"};
-    directory_.has_lost_log = has("no-log");
     directory_.has_set_aside = has("set-aside");
     directory_.is_registered = has("registered");
     directory_.has_etcd_data = has("etcd");
