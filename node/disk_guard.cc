@@ -101,10 +101,11 @@ Result<void> DiskGuard::admit(const state::Command& command, const NetEffect* ne
                                    "deletes, lock releases and leases still work");
 }
 
-bool DiskGuard::follows_while_short(const CheckpointStore& store) {
+bool DiskGuard::follows_while_short(const CheckpointStore& store, const raft::AppendEntries& append) {
   if (space_.left == DiskSpace::kEnough || space_.left == DiskSpace::kNone) return false;
-  const std::size_t log_bytes = driver_.log_bytes();
+  std::size_t log_bytes = driver_.log_bytes();
   least_log_bytes_ = std::min(least_log_bytes_, log_bytes);
+  for (const raft::Entry& entry : append.entries) log_bytes += entry.payload.size();
   // Checkpoints may take half of the threshold, and a quarter remains for the cleanup.
   const std::uint64_t growth_bytes = std::min(space_.free_bytes, space_.threshold_bytes) / 4;
   if (log_bytes - least_log_bytes_ < std::max(growth_bytes, kMinLogGrowthBytes)) return true;

@@ -36,7 +36,7 @@ class DiskGuard {
   Result<void> admit(const state::Command& command, const NetEffect* net) const;
   /// Whether this follower is short of space, but accepts commands although the majority does not need it. It
   /// must store every earlier entry to reach the delete and the compaction that free its disk.
-  bool follows_while_short(const CheckpointStore& store);
+  bool follows_while_short(const CheckpointStore& store, const raft::AppendEntries& append);
 
   void start_leading(Instant now) { next_transfer_ = space_.left == raft::DiskSpace::kEnough ? kNever : now; }
   void stop_leading() { next_transfer_ = kNever; }

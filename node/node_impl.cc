@@ -185,7 +185,7 @@ void Node::Impl::receive(raft::Message message) {
     if (const auto* handover = std::get_if<raft::TimeoutNow>(&message.body))
       observer_.handover_received(message.term, handover->why);
     if (auto* append = std::get_if<raft::AppendEntries>(&message.body)) {
-      if (disk_.follows_while_short(ports_.checkpoint_store)) append->spares_space = true;
+      if (disk_.follows_while_short(ports_.checkpoint_store, *append)) append->spares_space = true;
       // The leader treats dropped entries as lost, and sends them again after a heartbeat.
       const bool awaits_checkpoint =
           repair_.is_running() || options_.raft.lacks_state || is_saving(checkpointer_, machine_->applied());

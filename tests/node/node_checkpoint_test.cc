@@ -251,7 +251,7 @@ TEST_CASE_METHOD(
   node.space_changed({raft::DiskSpace::kLow, 1 << 20, 64 << 20});
   raft::AppendEntries command = entries(0, 0, 1);
   command.entries[0].kind = raft::EntryKind::kCommand;
-  const Blob value(std::string(300'000, 'v'));
+  const Blob value(std::string(200'000, 'v'));  // the allowance holds one such command, but not two
   command.entries[0].payload = *state::encode({{}, ClusterTime(0), config::Put{"/a", value, {}, {}}});
   receive(command);
   REQUIRE(log.written.size() == 1);
