@@ -146,7 +146,7 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetE
   if (demand.priority == MemoryPriority::kEssential) return demand.bytes;
   const Threshold& threshold = kThresholds.at(static_cast<std::size_t>(demand.priority));
   const std::optional<HeldLeases> held = held_leases(command, machine_.tables());
-  if (demand.priority == MemoryPriority::kData) used = grown_by(used, credits_.owed_bytes(kWholeState));
+  const std::int64_t owed = demand.priority == MemoryPriority::kData ? credits_.owed_bytes(kWholeState) : 0;
   const std::uint64_t counted = used - compactable_bytes(use, threshold.history_percent);
   const bool is_forecast = assumed != nullptr && !assumed->empty();
   Result<void> allowed;
@@ -163,6 +163,9 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetE
   } else if (counted + demand.bytes > percent(threshold.percent + kOvershootPercent)) {
     allowed = fail(Errc::kDiskFull, describe(used, is_forecast) + ", and this write needs " +
                                         size_text(demand.bytes) + " more; " + advice());
+  } else if (grown_by(counted, owed) >= percent(threshold.percent) ||
+             grown_by(counted, owed) + demand.bytes > percent(threshold.percent + kOvershootPercent)) {
+    allowed = fail(awaits_transaction("the memory quota"));
   } else if (is_stalled) {
     allowed = fail(Errc::kOverloaded, "recent writes fill the memory of " + name_ +
                                           " until a checkpoint finishes; try again later");

@@ -158,6 +158,10 @@ std::shared_ptr<void> Credits::reserve(const NetEffect& effect, const state::Sta
           }};
 }
 
+Error awaits_transaction(const std::string& quota) {
+  return {Errc::kOverloaded, "a pending transaction may need the rest of " + quota + "; try again"};
+}
+
 std::optional<NetEffect> net_effect(const state::Command& command, const state::Tables& tables,
                                     const Credits& credits) {
   NetEffect effect;

@@ -53,6 +53,9 @@ class Credits {
   std::multiset<std::pair<LeaseId, std::uint64_t>> writes_;
 };
 
+/// For a write that fits into `quota` only without Credits::owed_bytes(). Clients retry this error.
+Error awaits_transaction(const std::string& quota);
+
 /// Returns: nothing unless the command is a transaction, in any protocol.
 std::optional<NetEffect> net_effect(const state::Command& command, const state::Tables& tables,
                                     const Credits& credits);

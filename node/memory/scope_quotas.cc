@@ -66,17 +66,18 @@ Result<ScopeQuotas::Reservation> ScopeQuotas::admit(const state::Command& comman
     const std::string& name = demand.quota;
     const state::Quota* const quota = tables.quotas.find(name);
     if (quota == nullptr || quota->warns_only) continue;
-    const std::int64_t pending = growth_of(reserved_, name) +
-                                 (demand.is_claim ? 0 : credits_.owed_bytes(name)) +
-                                 (assumed != nullptr ? growth_of(*assumed, name) : 0);
+    const std::int64_t pending =
+        growth_of(reserved_, name) + (assumed != nullptr ? growth_of(*assumed, name) : 0);
     const std::uint64_t used = state::used_bytes(tables, *quota);
     const std::uint64_t needed = grown_by(grown_by(used, pending), growth[name] += demand.bytes);
     const std::uint64_t allowance =
         demand.is_claim ? std::max(quota->bytes / 10, kMinClaimAllowanceBytes) : 0;
-    if (needed - std::min(needed, allowance) <= quota->bytes) continue;
+    const bool fits = needed - std::min(needed, allowance) <= quota->bytes;
+    if (fits && (demand.is_claim || grown_by(needed, credits_.owed_bytes(name)) <= quota->bytes)) continue;
     // A rejection would tell the client that its first attempt had no effect.
     const bool was_applied = machine_.remembers(command.stamp) && !HOLDFAST_SEEDED_BUG(quota_rejects_a_retry);
     if (was_applied || (write.first && writes_.contains(write))) return Reservation();
+    if (fits) return fail(awaits_transaction("quota \"" + name + "\""));
     return quota_exceeded(name, *quota, used, pending, growth[name]);
   }
   return growth.empty() ? Reservation() : reserve(std::move(growth), write);

@@ -131,6 +131,19 @@ TEST_CASE_METHOD(LeaderWithQuota, "a delete ahead of a pending rename frees no m
   CHECK(propose(put_of("fill/c", kTeamBytes)));
 }
 
+TEST_CASE_METHOD(LeaderWithQuota, "a pending rename only delays a write that fits before and after it") {
+  REQUIRE(propose(put_of("fill/a", kTeamBytes)));
+  std::optional<state::Reply> renamed;
+  std::optional<state::Reply> added;
+  begin(doing({delete_step("fill/a"), put_step("fill/b", kTeamBytes)}), renamed);
+  begin(put_of("fill/c", 1), added);
+  settle();
+  CHECK(renamed.value());
+  REQUIRE_FALSE(added.value());
+  CHECK(added->error().code == Errc::kOverloaded);
+  CHECK(propose(put_of("fill/c", 1)));
+}
+
 TEST_CASE_METHOD(Leader, "the history of a large delete rejects neither its rollback nor a lock") {
   std::vector<Transaction> parts;
   while (percent_used() < 95) {
