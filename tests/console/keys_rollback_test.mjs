@@ -155,6 +155,23 @@ for (const [folder, count, size, revisions] of [["more/", 10_001, 1, 2], ["heavy
   });
 }
 
+test("a split rollback writes nothing before the user has seen the leader's warnings", async (t) => {
+  const { page, dialog } = await previewRestoring(t, cluster, "warned/", 200, "v".repeat(10_000));
+  expectFailedRequests(page, /config\/transact/);
+  await page.route("**/v1/config/dryRun", (route) =>
+    route.fulfill({ json: { growth: [], violations: [], warnings: ["the disk is nearly full"] } }),
+  );
+  const confirm = button(dialog, "Roll back 200 keys");
+  await confirm.click();
+  await allowSplit(dialog);
+  await confirm.click();
+  await dialog.getByText("the disk is nearly full").waitFor();
+  assert.deepEqual(await countWrites(cluster, "warned/"), { keys: 0, revisions: 0 });
+  await confirm.click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await countWrites(cluster, "warned/"), { keys: 200, revisions: 2 });
+});
+
 test("a member with a lower limit needs a split rollback, which reports how far it got", async (t) => {
   const limited = await startCluster({ options: ["--max-txn-ops", "128"] });
   const { page, dialog, keys } = await previewRestoring(t, limited, "large/", 200, "old");

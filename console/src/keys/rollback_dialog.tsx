@@ -42,6 +42,7 @@ export function FolderRollbackDialog({ folder, event, onClose }: Props) {
   const [includeHeld, setIncludeHeld] = useState(false);
   const [splitting, setSplitting] = useState<Splitting>("unneeded");
   const [previews, setPreviews] = useState(0);
+  const [warnings, setWarnings] = useState<string[]>([]);
   const revision = String(BigInt(event.revision) - (side === "before" ? 1n : 0n));
   // A preview never changes by itself, so the rollback writes only what the user has seen.
   const preview = useMemo<{ differences?: Difference[] }>(() => ({}), [revision, previews]);
@@ -54,9 +55,15 @@ export function FolderRollbackDialog({ folder, event, onClose }: Props) {
   const options = ["--prefix", "--to", revision, ...(includeHeld ? ["--include-held"] : [])];
   // The API reads revision 0 as the current revision.
   const sides = BigInt(event.revision) > 1n ? SIDES : SIDES.slice(0, 1);
+  const wereShown = (found: string[]) => {
+    setWarnings(found);
+    return warnings.length > 0;
+  };
   // Only the member knows its limits, so the rollback is split only after a rejection and the user's consent.
   const run = async () => {
-    const outcome = await (splitting === "allowed" ? writeInParts : writeAtomically)(changes);
+    const outcome = await (splitting === "allowed"
+      ? writeInParts(changes, wereShown)
+      : writeAtomically(changes));
     if (splitting === "unneeded" && changes.length > 1 && isTooLarge(outcome)) setSplitting("offered");
     return outcome;
   };
@@ -96,6 +103,11 @@ export function FolderRollbackDialog({ folder, event, onClose }: Props) {
               </label>
             )}
             {splitting !== "unneeded" && <SplitChoice splitting={splitting} onChange={setSplitting} />}
+            {warnings.map((warning) => (
+              <Notice key={warning} tone="warn" title="Warning">
+                {warning}
+              </Notice>
+            ))}
           </>
         )}
       </Loaded>

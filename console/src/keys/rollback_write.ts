@@ -95,30 +95,48 @@ async function sendInParts<T>(
   }
 }
 
-/** Returns the error at which the leader would stop the parts. A leader without dry runs reports none. */
-async function findRejection(changes: Difference[]): Promise<ApiError | undefined> {
+interface Verdict {
+  /** The error at which the leader would stop the parts. */
+  error: ApiError | undefined;
+  warnings: string[];
+}
+
+/** A leader without dry runs reports neither an error nor a warning. */
+async function dryRun(changes: Difference[]): Promise<Verdict> {
   let earlier: Schemas["Config.Growth"][] = [];
+  const warnings = new Set<string>();
   const [last] = await sendInParts(changes, async (part): Promise<Outcome<unknown>> => {
     const outcome = await call("config/dryRun", { transaction: transactionOf(part), earlier });
     if (outcome.status !== "ok") return outcome;
     earlier = outcome.value.growth;
+    for (const warning of outcome.value.warnings) warnings.add(warning);
     const message = outcome.value.violations[0]?.message;
     return message ? { status: "failed", error: { code: "invalid_argument", message } } : outcome;
   });
-  if (last.status === "ok" || last.error.code === "not_enabled") return undefined;
-  return isUnknownMethod(last.error) ? undefined : last.error;
+  const passes = last.status === "ok" || last.error.code === "not_enabled" || isUnknownMethod(last.error);
+  return { error: passes ? undefined : last.error, warnings: [...warnings] };
 }
 
-/** Uses as many transactions as the cluster's limits require. Returns the revision of the last change. */
-export async function writeInParts(changes: Difference[]): Promise<Outcome<Int64>> {
+/**
+ * Uses as many transactions as the cluster's limits require. Returns the revision of the last change.
+ * If the dry run has warnings, nothing is written unless `accepts` returns true.
+ */
+export async function writeInParts(
+  changes: Difference[],
+  accepts: (warnings: string[]) => boolean,
+): Promise<Outcome<Int64>> {
   let order = changes;
-  let error = await findRejection(order);
+  let verdict = await dryRun(order);
   for (const other of otherOrders(changes)) {
-    if (error?.code !== "disk_full") break;
+    if (verdict.error?.code !== "disk_full") break;
     order = other;
-    error = await findRejection(order);
+    verdict = await dryRun(order);
   }
-  if (error) return { status: "failed", error };
+  if (verdict.error) return { status: "failed", error: verdict.error };
+  if (verdict.warnings.length > 0 && !accepts(verdict.warnings)) {
+    const message = "nothing was written yet. Read the warning, and confirm again to roll back anyway";
+    return { status: "failed", error: { code: "cancelled", message } };
+  }
   const [outcome, written] = await sendInParts(order, writeAtomically);
   return outcome.status === "ok" || written === 0 ? outcome : partly(written, changes.length, outcome.error);
 }
