@@ -10,8 +10,7 @@ set_tests_properties("cluster: logins" PROPERTIES PROCESSORS 3)
 # The default timeouts hold only on a machine that is not overloaded.
 holdfast_process_tests(cluster defaults)
 set_tests_properties("cluster: defaults" PROPERTIES LABELS "cluster;smoke" RUN_SERIAL ON)
-holdfast_process_tests(limits large_lists memory many_watchers buffers response_memory memory_pool)
-holdfast_process_tests(routine memory_exhaustion)
+holdfast_process_tests(limits large_lists memory many_watchers buffers response_memory memory_pool memory_exhaustion)
 # These tests need other projects' servers.
 holdfast_process_tests(integrations metrics prometheus proxies service dns_clients discovery_resolver http_routes
                        alerts dashboard)
