@@ -232,7 +232,8 @@ Machine::Impl::Meta Machine::Impl::meta() const {
   }
   if (feature_level >= level::kTimeline) meta.emplace("event_bytes", timeline.max_bytes());
   if (feature_level >= level::kLockPause) {
-    meta.insert({{"lock_ttl_ms", count_of(lock_ttl.current)},
+    meta.insert({{"history_began_empty", history_began_empty},
+                 {"lock_ttl_ms", count_of(lock_ttl.current)},
                  {"lock_ttl_previous_ms", count_of(lock_ttl.previous)},
                  {"lock_ttl_since_ms", count_of(lock_ttl.period_start)},
                  {"locks_paused_until_ms", count_of(locks.paused_until().value_or(ClusterTime(0)))}});
@@ -546,6 +547,7 @@ Result<void> Machine::Impl::finish_loading(const ValueReader& read_value) {
       Revision(loaded_meta_["corrected_revision"]), time_of(loaded_meta_["corrected_newest_ms"]),
       time_of(loaded_meta_["corrected_earliest_ms"]), time_of(loaded_meta_["corrected_replaced_ms"])};
   first_watchable = backup_made ? revision.next() : Revision(loaded_meta_["history_first_revision"]);
+  history_began_empty = loaded_meta_["history_began_empty"] != 0;
   history_needed = std::min(first_watchable, rows.next());
   time = ClusterTime(static_cast<std::int64_t>(loaded_meta_["cluster_time_ms"]));
   digest = RollingDigest(loaded_meta_["digest"]);

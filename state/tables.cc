@@ -75,7 +75,8 @@ void Tables::record(timeline::Event event, milliseconds ttl) {
 
 Revision Tables::first_readable() const {
   if (feature_level < level::kSecondRelease) return revision;
-  return std::min(revision, std::max(first_watchable, first_with_values.previous()));
+  const Revision first = history_began_empty ? first_watchable.previous() : first_watchable;
+  return std::min(revision, std::max(first, first_with_values.previous()));
 }
 
 LeaseId Tables::new_lease_id() const {

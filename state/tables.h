@@ -131,6 +131,9 @@ struct Tables {
   Epochs epochs;
   HistoryMarks history_marks;
   Revision first_watchable{1};
+  /// The history was empty when it began at `first_watchable`, so the revision before that was current. That
+  /// revision stays readable, or the next change could not be rolled back. From level::kLockPause on.
+  bool history_began_empty = false;
   /// All changes from this revision on are kept with what they replaced. 0: none are.
   Revision first_with_values;
   Revision config_revision;  ///< of the last change of the configuration

@@ -22,15 +22,19 @@ constexpr std::uint16_t kShortRevisionsLevel = level::kLeaseOrder;
 constexpr unsigned kRevisionBits = 16;
 constexpr unsigned kFloorBits = 20;
 
+/// The time from `unix_seconds` to `floor`, in 2^`bits` parts of a second.
+std::uint64_t ticks_since(std::uint64_t unix_seconds, std::uint64_t floor, unsigned bits) {
+  const std::uint64_t now = floor >> (kFloorBits - bits);
+  return now - std::min(now, unix_seconds << bits);
+}
+
 /// Both terms grow with the clock, so two restores of one backup never start at the same revision.
 /// Ref: docs/internals/design.md#restore
 std::uint64_t short_revision(std::uint64_t revision, std::uint64_t backup_made, std::uint64_t floor) {
-  const auto since = [now = floor >> (kFloorBits - kRevisionBits)](std::uint64_t unix_seconds) {
-    return now - std::min(now, unix_seconds << kRevisionBits);
-  };
-  const std::uint64_t age =
-      HOLDFAST_SEEDED_BUG(restore_jump_ignores_the_clock) ? 0 : since(std::max(backup_made, kRevisionEpoch));
-  return std::max(revision + limits::kRestoreJump + age, since(kRevisionEpoch));
+  const std::uint64_t age = HOLDFAST_SEEDED_BUG(restore_jump_ignores_the_clock)
+                                ? 0
+                                : ticks_since(std::max(backup_made, kRevisionEpoch), floor, kRevisionBits);
+  return std::max(revision + limits::kRestoreJump + age, ticks_since(kRevisionEpoch, floor, kRevisionBits));
 }
 
 /// Replaces the pause of a backup that was made during an earlier restore.
@@ -57,19 +61,27 @@ Reply OperationTraits<BeginRestored>::apply(const BeginRestored& begin, Tables& 
   const std::uint64_t backup_made = std::exchange(tables.backup_made, 0);
   if (backup_made == 0) return Done{tables.revision};
   const std::uint64_t floor = std::min(begin.floor, kHighestFloor);
-  const auto raised = [floor](std::uint64_t number) {
-    return std::max(number + limits::kRestoreJump, floor);
+  const bool counts_age = level_of(begin) >= level::kLockPause && backup_made != kEtcdSnapshotTime &&
+                          !HOLDFAST_SEEDED_BUG(token_jump_ignores_the_clock);
+  const std::uint64_t age = counts_age ? ticks_since(backup_made, floor, kFloorBits) : 0;
+  const auto raised = [floor, age](std::uint64_t number) {
+    return std::max(number + limits::kRestoreJump + age, floor);
   };
   const std::uint64_t revision = tables.revision.value();
   const bool stays_short = tables.feature_level >= kShortRevisionsLevel && revision <= kMaxShortRevision;
   tables.revision = Revision(stays_short ? short_revision(revision, backup_made, floor) : raised(revision));
-  if (!HOLDFAST_SEEDED_BUG(restored_tokens_count_on)) {
-    tables.locks.load_last_token(Token(raised(tables.locks.last_token().value())));
+  std::uint64_t token = raised(tables.locks.last_token().value());
+  if (counts_age) {
+    // Tokens are as far ahead of their clock as revisions are, so --restore-min-revision raises both.
+    const std::uint64_t clock = stays_short ? ticks_since(kRevisionEpoch, floor, kRevisionBits) : floor;
+    token = std::max(token, floor + (tables.revision.value() - clock));
   }
+  if (!HOLDFAST_SEEDED_BUG(restored_tokens_count_on)) tables.locks.load_last_token(Token(token));
   tables.first_watchable = tables.first_with_values = tables.at();
   tables.history_marks.begin(tables.at(), tables.time);
   if (level_of(begin) > tables.feature_level)
     static_cast<void>(OperationTraits<RaiseFeatureLevel>::apply({level_of(begin)}, tables));
+  tables.history_began_empty = tables.feature_level >= level::kLockPause;
   pause_locks(begin.lock_pause, tables);
   record_restore(begin.last_change, tables);
   return Done{tables.revision};

@@ -27,6 +27,7 @@ struct OperationTraits<CompactHistory> {
     const Revision first = std::min(compact.first, tables.at());
     if (first > tables.first_watchable) {
       tables.first_watchable = first;
+      tables.history_began_empty = tables.feature_level >= level::kLockPause && first == tables.at();
       tables.history_marks.compact(first, tables.config_revision);
     }
     return Done{tables.first_watchable};

@@ -18,19 +18,27 @@ namespace {
 constexpr std::uint64_t kUnknown = 100'000;
 
 /// Restores the backup on the side, with this Unix time on the leader's clock.
-std::uint64_t revision_if_restored(const Backup& backup, std::uint64_t seconds) {
-  const auto machine = load(backup.checkpoint).value();
-  const state::Command command{{}, machine->time(), state::BeginRestored{seconds << 20}};
+auto restored_at(const Backup& backup, std::uint64_t seconds, milliseconds lock_pause = {}) {
+  auto machine = load(backup.checkpoint).value();
+  const state::Command command{{}, machine->time(), state::BeginRestored{seconds << 20, lock_pause}};
   machine->apply(machine->applied().next(), state::encode(command).value());
-  return machine->revision().value();
+  return machine;
+}
+
+/// The tokens of a recently restored cluster's backup are ahead of the clock.
+bool has_rising_tokens(const Backup& backup) {
+  const auto token_at = [&backup](std::uint64_t seconds) {
+    return restored_at(backup, seconds, milliseconds(1))->locks().last_token().value();
+  };
+  return token_at(kBackupMade + 1001) >= token_at(kBackupMade + 1000) + kUnknown;
 }
 
 /// A backup can be restored again a second later. Lua clients need revisions with at most 14 digits.
 bool has_usable_revisions(const Backup& backup, const state::Machine& machine) {
   constexpr std::uint64_t kMaxForLua = 100'000'000'000'000;
   if (machine.feature_level() < 12 || machine.revision().value() > kMaxForLua) return true;
-  const std::uint64_t first = revision_if_restored(backup, kBackupMade + 1000);
-  const std::uint64_t second = revision_if_restored(backup, kBackupMade + 1001);
+  const std::uint64_t first = restored_at(backup, kBackupMade + 1000)->revision().value();
+  const std::uint64_t second = restored_at(backup, kBackupMade + 1001)->revision().value();
   return second >= first + 65'536 && second < kMaxForLua;
 }
 
@@ -66,6 +74,7 @@ void Oracle::begin_with(const Backup& backup) {
   machine_.swap(**machine);
   if (!has_usable_revisions(backup, machine_))
     verdict_.fail(Invariant::kRestored, "two restores repeat a revision, or a revision has 15 digits");
+  if (!has_rising_tokens(backup)) verdict_.fail(Invariant::kRestored, "two restores repeat a token");
   founded_at_ = machine_.applied();
   rights_->begin_with(machine_);
   order_.begin_with(machine_);

@@ -274,6 +274,8 @@ const std::vector<SeededBug>& seeded_bugs() {
       {"mixed_cluster_skips_the_pause",
        "a cluster that stays below feature level 13 grants locks right after a restore", 4000,
        kFirstClientSeed},
+      {"token_jump_ignores_the_clock", "two restores of one backup grant the same tokens", 400,
+       kFirstClientSeed},
       {"paused_try_uses_its_sequence", "the retry of a try reports a free lock as held", 200,
        kFirstClientSeed},
       {"waiter_is_granted_during_the_pause", "a release passes a lock on right after a restore", 100,

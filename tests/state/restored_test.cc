@@ -88,11 +88,44 @@ TEST_CASE("a restore keeps revisions below 10^14, and a later restore of the bac
   }
 }
 
+// A restore jumps ahead of the clock, so the clock alone did not separate two restores of the next backup.
+TEST_CASE("each restore of a restored cluster's backup starts above the tokens of the previous restore") {
+  const auto restore = [](std::uint64_t now, std::int64_t revision, Token token) {
+    Backup backup(kSupportedLevel, revision, kMade + 100'000);
+    backup.disk.write({{kMetaTable, false, {std::string("last_token"), std::int64_t(token.value())}}});
+    ClusterOfOne cluster;
+    backup.disk.load_into(cluster.machine);
+    REQUIRE(cluster.apply(BeginRestored{(kMade + 100'000 + now) << 20, milliseconds(1)}).reply);
+    return std::pair(cluster.machine.revision(), cluster.machine.locks().last_token());
+  };
+  const auto [first_revision, first_token] = restore(0, 100, Token(7));
+  const auto [revision, token] = restore(10, first_revision.value(), first_token);
+  CHECK(restore(11, first_revision.value(), first_token).second.value() > token.value() + 1'000'000);
+  SECTION("so does the restore of the older backup with a minimum revision") {
+    CHECK(restore(11, revision.value(), Token(7)).second.value() > token.value() + 1'000'000);
+  }
+}
+
 TEST_CASE("a backup below level 12, or with a revision above 10^14, is restored by the released rule") {
   const bool is_old = GENERATE(true, false);
   Backup backup(is_old ? level::kClocks : kSupportedLevel, is_old ? 100 : 100'000'000'000'001);
   backup.restored.apply(BeginRestored{kMade << 20});
   CHECK(backup.restored.machine.revision() == Revision(kMade << 20));
+}
+
+TEST_CASE_METHOD(Backup, "the first change after a restore or a complete compaction can be rolled back") {
+  restored.apply(BeginRestored{kMade << 20});
+  if (GENERATE(false, true)) {
+    restored.put("/a", "older");
+    restored.apply(CompactHistory{restored.machine.revision().next()});
+  }
+  const Revision before = restored.machine.revision();
+  restored.put("/a", "wrong");
+  CHECK(restored.machine.first_readable() == before);
+  check_checkpoint();
+  restored.put("/a", "newer");
+  restored.apply(CompactHistory{restored.machine.revision()});
+  CHECK(restored.machine.first_readable() == restored.machine.revision());
 }
 
 TEST_CASE_METHOD(Backup, "a cluster begins once, and one that is of no backup never") {
