@@ -40,7 +40,7 @@ EncodedEvent::EncodedEvent(capnp::InterfaceSchema::Method method_in, std::size_t
            capnp::MessageSize{bytes / sizeof(capnp::word) + 64, 0}) {}
 
 std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first) {
-  if (const auto found = events.calls.find(first); found != events.calls.end()) return found->second;
+  if (auto in_use = first == 0 ? events.first_call : events.calls[first].lock()) return in_use;
   std::size_t last = first;
   std::size_t bytes = 0;
   for (; last < events.changes.size(); ++last) {
@@ -53,7 +53,9 @@ std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first)
   auto changes = params.initChanges(static_cast<unsigned>(last - first));
   // A change contains its previous value only if the watcher asked for it.
   for (unsigned i = 0; i < changes.size(); ++i) write_change(events.changes[first + i], changes[i]);
-  return events.calls[first] = std::move(event);
+  if (first == 0) return events.first_call = std::move(event);
+  events.calls[first] = event;
+  return event;
 }
 
 std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events) {

@@ -182,9 +182,9 @@ void GrpcCall::send(const google::protobuf::Message& rest, std::shared_ptr<Watch
     backlog_ = std::make_unique<PacedOutput>(invocation_.context, invocation_.options().share(),
                                              [this](std::string_view piece) { take_from_backlog(piece); });
   }
-  add_to_backlog(rest, events->protobuf_bytes);
-  backlog_->add(std::shared_ptr<SharedText>(events, &events->protobuf));
-  event_ = EventShare(events, events->protobuf_bytes);
+  add_to_backlog(rest, events->protobuf_bytes());
+  backlog_->add_generator(WatchEvents::encode(events, WatchEvents::kProtobuf));
+  event_ = EventShare(events, events->protobuf_bytes());
   backlog_->start();
 }
 

@@ -21,7 +21,9 @@ class WatchEvents;
 /// A batch of key changes, with the encodings that the protocols have made of it.
 struct KeyEvents {
   std::vector<config::Change> changes;
-  std::map<std::size_t, std::shared_ptr<EncodedEvent>> calls = {};  ///< by the index of the first change
+  /// By the index of the first change. A revision can be as large as the state, so only the first is kept.
+  std::map<std::size_t, std::weak_ptr<EncodedEvent>> calls = {};
+  std::shared_ptr<EncodedEvent> first_call = {};
   /// By the range of changes in the message.
   std::map<std::pair<std::size_t, std::size_t>, std::shared_ptr<etcd::WatchEvents>> etcd_messages = {};
 

@@ -3,6 +3,7 @@ import base64
 import concurrent.futures
 import contextlib
 import json
+import pathlib
 import re
 import resource
 import select
@@ -11,6 +12,7 @@ import struct
 import subprocess
 import time
 import unittest
+import urllib.request
 
 import background
 import bulk
@@ -189,6 +191,28 @@ class ResponseMemory(unittest.TestCase):
                 put(cluster, "big", 1_000_000)
                 wait_until_stalled(cluster)
                 cluster.ok("put", "k", "v")
+
+    def test_a_large_delete_with_previous_values_is_not_encoded_at_once(self):
+        def peak_bytes():
+            status = pathlib.Path(f"/proc/{cluster.servers['n1'].pid}/status").read_text()
+            return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
+
+        requests = {"/v1/config/watch": {"range": {"prefix": "logs/"}, "options": {"previous": True}},
+                    "/v3/watch": {"create_request": {**LOGS, "prev_kv": True}}}
+        for path, request in requests.items():
+            with self.subTest(path), Cluster(1, options=("--checkpoint-interval", "1h")) as cluster:
+                store_logs(cluster, 600)
+                with urllib.request.urlopen(f"http://{cluster.endpoint('n1')}{path}", json.dumps(request).encode(), PATIENCE) as events:
+                    events.readline()
+                    before = peak_bytes()
+                    cluster.ok("del", "logs/", "--prefix")
+                    received = 0
+                    while received < 600 * 100_000:
+                        received += len(line := events.readline())
+                        self.assertTrue(line)
+                        if line.startswith(b'{"result"'):
+                            self.assertEqual(len(json.loads(line)["result"]["events"]), 600)
+                self.assertLess(peak_bytes() - before, 30 * MIB)
 
     def test_watchers_that_stall_at_different_events(self):
         for protocol, watch in WATCHES.items():

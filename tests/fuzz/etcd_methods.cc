@@ -46,8 +46,9 @@ class Caller final : public rpc::etcd::Responder {
   void send(const Message& rest, std::shared_ptr<rpc::etcd::WatchEvents> events) override {
     answered();
     std::string bytes;
-    for (std::size_t slice = 0; !events->protobuf.append_slice(slice, bytes); ++slice) continue;
-    INVARIANT(bytes.size() == events->protobuf_bytes, "events have the length that was announced");
+    auto encode = rpc::etcd::WatchEvents::encode(events, rpc::etcd::WatchEvents::kProtobuf);
+    while (!encode(bytes)) continue;
+    INVARIANT(bytes.size() == events->protobuf_bytes(), "events have the length that was announced");
     INVARIANT(std::unique_ptr<Message>(rest.New())->ParseFromString(bytes), "events can be read");
   }
   void end(const rpc::etcd::Status& status) override {

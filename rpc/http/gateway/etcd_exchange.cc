@@ -18,16 +18,7 @@ constexpr std::size_t kFirstPiece = 4 * limits::kKiB;
 std::size_t most_bytes(const ProtocolContext& context) { return 2 * context.limits.frame_bytes(); }
 
 /// The elements of the list, without its brackets.
-SharedText& json_of(etcd::WatchEvents& events) {
-  if (events.json) return *events.json;
-  return events.json.emplace([left = events.changes](std::string& out, std::size_t bytes) mutable {
-    for (; !left.empty() && out.size() < bytes; left = left.subspan(1)) {
-      write_json_event(left.front(), out);
-      if (left.size() > 1) out += ',';
-    }
-    return left.empty();
-  });
-}
+const etcd::WatchEvents::Format kJsonEvents{write_json_event, ","};
 
 }  // namespace
 
@@ -209,10 +200,10 @@ void EtcdExchange::send(const google::protobuf::Message& rest, std::shared_ptr<e
   write_json(rest, head);
   head.back() = ',';  // `rest` has at least its header
   backlog_->add(head + R"("events":[)");
-  backlog_->add(std::shared_ptr<SharedText>(events, &json_of(*events)));
+  backlog_->add_generator(etcd::WatchEvents::encode(events, kJsonEvents));
   backlog_->add("]}}\n");
-  counted_.sent(rest.ByteSizeLong() + events->protobuf_bytes);  // the JSON is not encoded yet
-  event_ = EventShare(events, events->protobuf_bytes);
+  counted_.sent(rest.ByteSizeLong() + events->protobuf_bytes());  // the JSON is not encoded yet
+  event_ = EventShare(events, events->protobuf_bytes());
   backlog_->start();
 }
 

@@ -95,8 +95,9 @@ class Asked final : public etcd::Responder {
   }
   void send(const google::protobuf::Message& rest, std::shared_ptr<etcd::WatchEvents> events) override {
     std::string bytes;
-    for (std::size_t slice = 0; !events->protobuf.append_slice(slice, bytes); ++slice) continue;
-    REQUIRE(bytes.size() == events->protobuf_bytes);
+    auto encode = etcd::WatchEvents::encode(events, etcd::WatchEvents::kProtobuf);
+    while (!encode(bytes)) continue;
+    REQUIRE(bytes.size() == events->protobuf_bytes());
     REQUIRE(answers.emplace_back().ParseFromString(rest.SerializeAsString() + bytes));
   }
   void joined_queue() override { is_queued = true; }
