@@ -180,8 +180,7 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetE
 
 /// A rollback cannot wait for the compaction, because the compaction removes the revision to restore.
 std::uint64_t MemoryQuota::compactable_bytes(const state::MemoryUse& use, std::uint64_t max_percent) const {
-  if (use.history < percent(kMinHistoryPercent) || !may_compact_) return 0;
-  return std::min(use.history, percent(max_percent));
+  return may_compact_ ? std::min(use.history, percent(max_percent)) : 0;
 }
 
 /// An account can take at most half of the memory that the others leave, so the largest account is rejected

@@ -164,6 +164,17 @@ TEST_CASE_METHOD(Leader, "the history of a large delete rejects neither its roll
   CHECK(percent_used() == 115);
 }
 
+// A rollback near the quota stopped at its last keys, because the leader had compacted in the meantime.
+TEST_CASE_METHOD(Leader, "history that is too small to be compacted rejects no write") {
+  fill_with_keys();
+  wait(seconds(10));
+  REQUIRE(propose(delete_prefix("fill/10")));
+  fill_with_keys();
+  const state::MemoryUse use = node.memory().use;
+  REQUIRE(use.history > 0);
+  CHECK(use.total() - use.history >= kQuota);
+}
+
 TEST_CASE_METHOD(Leader, "dry runs warn of a tight disk, and reject puts after the disk would be low") {
   checkpoints.room = 100'000;
   const Transaction part = doing({put_step("key", 30'000)});
