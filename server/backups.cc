@@ -106,6 +106,11 @@ Backups::~Backups() = default;
 
 void Backups::make(Callback<void(Result<node::BackupFile>)> done) {
   if (stopped_) return done(fail(stopping()));
+  if (!node_.machine().applied()) {
+    return done(fail(Errc::kUnavailable,
+                     "this member has no state to back up until it has reached a leader; use another member, "
+                     "or recover this member's log with --force-new-cluster"));
+  }
   const bool is_lost = directory_.files().has_loss();
   if (backups_.size() >= kMost && !is_lost) {
     return done(fail(Errc::kOverloaded, "this member is already creating or sending " +

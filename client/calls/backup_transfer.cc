@@ -150,7 +150,9 @@ kj::Promise<Result<client::BackupInfo>> BackupTransfer::ask(kj::Own<Link> link) 
   silent_ = when_silent(kj::addRef(*link), engine_.loop().timer(), patience).fork();
   auto request = link->cluster().backupRequest();
   const auto left = std::chrono::duration_cast<milliseconds>(retry_.deadline() - now());
-  Attempt{*link, engine_.login().token(), std::max(left, milliseconds(1)), {}}.fill(request.initCall());
+  // The timeout limits only the member's catching up, and must leave time to try another member.
+  const milliseconds timeout = std::max({left / 2, std::min(left, milliseconds(500)), milliseconds(1)});
+  Attempt{*link, engine_.login().token(), timeout, {}}.fill(request.initCall());
   request.setSerializable(options_.serializable);
   Link& used = *link;
   return send(ask_for_outcome<client::BackupInfo>(kj::mv(request),

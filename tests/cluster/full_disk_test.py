@@ -236,6 +236,14 @@ class Cleanup(WithMounts):
         self.check_recovery(cluster, 8)
 
     @background.case
+    def test_a_backup_leaves_a_full_member_that_cannot_catch_up(self) -> None:
+        cluster = self.start(3)
+        self.fill_by_another_program(cluster, 2 << 20)
+        cluster.await_log("n1", "event=space_low")
+        eventually(lambda: cluster.run("put", "size", "medium").status == 0, "a member with space leads")
+        bulk.put(cluster.endpoint("n2"), "large", "v" * 1_000_000)
+        cluster.ok("snapshot", "save", cluster.dir / "backup", endpoints=f"{cluster.endpoint('n1')},{cluster.endpoint('n2')}")
+
     def test_the_remedy_of_etcd_compacts_at_the_revision_of_the_delete(self) -> None:
         cluster = self.start()
         self.fill_by_another_program(cluster, 2 << 20)

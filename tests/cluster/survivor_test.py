@@ -40,6 +40,16 @@ class Survivor(unittest.TestCase):
             with Cluster(members=1, options=("--restore", file)) as restored:
                 self.assertEqual(restored.ok("get", "late", options=cluster.options_of("root"))["entries"][0]["value"], "1")
 
+    def test_a_member_without_a_checkpoint_explains_why_it_has_no_backup(self) -> None:
+        with Cluster() as cluster:
+            for name in ("n1", "n2", "n3"):
+                cluster.kill(name)
+            for file in (cluster.dir / "n1").glob("state.db*"):
+                file.unlink()  # The first checkpoint may or may not have been written.
+            cluster.start("n1")
+            save = ("--timeout", "1s", "snapshot", "save", "--serializable", cluster.dir / "backup")
+            eventually(lambda: b"no state to back up" in cluster.run(*save, endpoints=cluster.endpoint("n1")).err, "the cause is named")
+
     def test_a_serializable_login_permits_nothing_else_and_ends_with_its_password(self) -> None:
         with WithUsers() as cluster:
             cluster.add_user("ana", "read,administer cluster", "read,write keys:")
