@@ -27,4 +27,12 @@ MemberId member_id(ClusterId cluster, const std::string& name) {
   return MemberId(digest == 0 ? 1 : digest);  // zero means "none" for every id
 }
 
+std::string name_for_address(const std::string& peer_address, bool is_to_vote) {
+  return (is_to_vote ? "new-voter-" : "new-learner-") + std::to_string(Digest().add(peer_address).value());
+}
+
+bool is_name_for_address(const std::string& name, const std::string& peer_address) {
+  return name == name_for_address(peer_address, true) || name == name_for_address(peer_address, false);
+}
+
 }  // namespace holdfast

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/member_name.h"
 #include "base/seeded_bug.h"
 #include "raft/data_ids.h"
 #include "raft/replication.h"
@@ -46,7 +47,8 @@ std::optional<Error> changes_identity(const Membership& current, const Membershi
     for (const Member& member : *side) {
       const Member* before = find(current, member.id);
       if (!before) continue;
-      if (before->name != member.name && !before->data_id.empty())
+      const bool has_temporary_name = is_name_for_address(before->name, before->peer_address);
+      if (before->name != member.name && !before->data_id.empty() && !has_temporary_name)
         return invalid("member " + before->name + " cannot be renamed to " + member.name +
                        ": member names are permanent; add a new member instead");
       if (!before->data_id.empty() && before->data_id != member.data_id)

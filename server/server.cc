@@ -372,8 +372,6 @@ void Server::start() {
 void Server::serve_clients() {
   tell_when_ready();
   if (!options_.join.empty()) log_missing_voters(kFirstJoinReport);
-  promotion_ = std::make_unique<Promotion>(api_server_->context());
-  promotion_->start();
   start_probes();
   start_load_monitor();
   if (!options_.backups.directory.empty()) {
@@ -454,6 +452,8 @@ void Server::log_ready(const std::string& leader, Instant deadline) {
   if (loop_.now() >= deadline && warn_if_awaiting_users(*node_, logging_)) deadline += kJoinReportInterval;
   if (node_->freshness().has_caught_up) warn_of_disabled_authentication(options_, node_->machine(), logging_);
   if (node_->freshness().has_caught_up || loop_.now() >= deadline) {
+    promotion_ = std::make_unique<Promotion>(api_server_->context());
+    promotion_->start();
     return logging_.write(LogLevel::kInfo, "ready",
                           {{"name", name()}, {"endpoint", client_endpoint_}, {"leader", leader}});
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/member_name.h"
 #include "base/seeded_bug.h"
 #include "node/membership/admission.h"
 
@@ -47,6 +48,7 @@ std::vector<PlannedChange> promotions(const raft::Membership& now) {
   std::vector<PlannedChange> changes;
   for (const raft::Member& learner : now.learners) {
     if (!learner.is_to_vote || learner.data_id.empty()) continue;
+    if (is_name_for_address(learner.name, learner.peer_address)) continue;  // it takes its name first
     changes.push_back({"promote", learner.name, without_member(now, learner.id)});
     changes.back().target.voters.push_back(learner);
   }

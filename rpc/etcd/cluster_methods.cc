@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/endpoint.h"
+#include "base/member_name.h"
 #include "rpc/call_sequence.h"
 #include "rpc/etcd/api/members.pb.h"
 #include "rpc/etcd/header.h"

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/digest.h"
 #include "base/endpoint.h"
 #include "base/limits.h"
 #include "base/member_name.h"
@@ -130,13 +129,8 @@ Standing standing_of(const raft::Membership& membership, const std::string& name
   return contains(membership.learners, name) ? Standing::kLearner : Standing::kNone;
 }
 
-std::string name_for_address(const std::string& peer_address, bool is_to_vote) {
-  return (is_to_vote ? "new-voter-" : "new-learner-") + std::to_string(Digest().add(peer_address).value());
-}
-
 bool is_named_for_address(const raft::Member& member) {
-  return member.name == name_for_address(member.peer_address, true) ||
-         member.name == name_for_address(member.peer_address, false);
+  return is_name_for_address(member.name, member.peer_address);
 }
 
 bool is_to_vote(ClusterId cluster, const raft::Member& member) {

@@ -20,9 +20,8 @@ Result<raft::Member> member_named(const raft::Membership& membership, const std:
 /// Errors: as member_named; kInvalidArgument if it is a learner, which cannot lead.
 Result<raft::Member> voter_named(const raft::Membership& membership, const std::string& name);
 
-/// A member can be added by its address alone, as etcd's clients do. Until it starts, and says what it is
-/// called, it has this name.
-std::string name_for_address(const std::string& peer_address, bool is_to_vote);
+/// A member can be added by its address alone, as etcd's clients do. Until the member starts, it has
+/// the name from name_for_address().
 bool is_named_for_address(const raft::Member& member);
 /// Was it added by its address, to be a voter as soon as it has caught up? Known as long as it has that
 /// address.

@@ -23,11 +23,15 @@ const raft::Member* Promotion::self_as_learner() const {
 /// It says no until this member has caught up, and when there is no leader.
 void Promotion::start() {
   const raft::Member* const self = self_as_learner();
-  if (!self || !rpc::is_to_vote(context_.identity.cluster, *self)) return;
-  calls_.ask(rpc::PromoteMember{self->name}, {}, [this](const Result<rpc::Answer>& promoted) {
-    if (promoted) return;
+  if (self == nullptr) return;
+  const auto proceed = [this](const Result<rpc::Answer>&) {
     pause_ = context_.loop.after(kAskAgain, [this] { start(); });
-  });
+  };
+  // A member that was removed and added again has resumed with its data, so it has not joined by its name.
+  if (rpc::is_named_for_address(*self))
+    return calls_.ask(rpc::AddMember{context_.identity.name, self->peer_address}, {}, proceed);
+  if (rpc::is_to_vote(context_.identity.cluster, *self))
+    calls_.ask(rpc::PromoteMember{self->name}, {}, proceed);
 }
 
 }  // namespace holdfast::server

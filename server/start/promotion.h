@@ -8,8 +8,8 @@
 
 namespace holdfast::server {
 
-/// Makes this member a voter once it has caught up, if it was added by its address to be one: nobody waits
-/// for that then (rpc/methods/membership.h). Thread: the loop's.
+/// Gives this member its name, and makes it a voter once it has caught up, if it was added by its address to
+/// be one: nobody waits for that then (rpc/methods/membership.h). Thread: the loop's.
 class Promotion {
  public:
   /// Outlives it.

@@ -198,7 +198,7 @@ class Flags(unittest.TestCase):
         self.assertEqual((early.returncode, "add it first" in early.stderr), (1, True), early.stderr)
 
         self.must(self.etcdctl(port, "root", "member", "add", "b", f"--peer-urls=https://127.0.0.1:{new_peer}"))
-        self.start(command)
+        joined = self.start(command)
 
         def voters() -> list[str]:
             listed = self.run_program(self.etcdctl(port, "root", "member", "list", "-w", "json"))
@@ -207,6 +207,14 @@ class Flags(unittest.TestCase):
         self.await_health(new_metrics, PLAINTEXT)
         eventually(lambda: voters() == ["a", "b"], "the new member votes")
         self.assertEqual(self.must(self.etcdctl(new_port, "root", "get", "key", "--print-value-only")), "value\n")
+
+        # The same address yields the same ID, so a member that has kept its data returns without joining.
+        members = json.loads(self.must(self.etcdctl(port, "root", "member", "list", "-w", "json")))["members"]
+        self.must(self.etcdctl(port, "root", "member", "remove", next(f"{one['ID']:x}" for one in members if one["name"] == "b")))
+        joined.wait(30)
+        self.must(self.etcdctl(port, "root", "member", "add", "b", f"--peer-urls=https://127.0.0.1:{new_peer}"))
+        self.start(command)
+        eventually(lambda: voters() == ["a", "b"], "the member votes under its name again")
 
     def test_a_link_named_etcd_runs_with_the_variables_of_a_systemd_unit(self) -> None:
         port, peer = free_ports(2)

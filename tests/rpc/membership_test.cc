@@ -1,5 +1,6 @@
 #include "tests/rpc/calls.h"
 
+#include "base/member_name.h"
 #include "rpc/methods/membership.h"
 
 /// Who takes part, as the door tells and changes it.
@@ -57,11 +58,11 @@ TEST_CASE("a name or an address that is taken, or is none, is refused") {
 }
 
 TEST_CASE("a member that was added by its address gets a name later, and keeps its id") {
-  const std::string none = rpc::name_for_address("host:4", true);
+  const std::string none = name_for_address("host:4", true);
   const auto nameless = rpc::with_learner(three(), kCluster, none, "host:4").value();
   CHECK(rpc::is_named_for_address(nameless.learners[0]));
   CHECK(code(rpc::with_learner(nameless, kCluster, none, "host:4")) == Errc::kMemberExists);
-  CHECK(code(rpc::with_learner(nameless, kCluster, rpc::name_for_address("host:4", false), "host:4")) ==
+  CHECK(code(rpc::with_learner(nameless, kCluster, name_for_address("host:4", false), "host:4")) ==
         Errc::kMemberExists);
   CHECK(code(rpc::with_learner(nameless, kCluster, "n3", "host:4")) == Errc::kMemberExists);
   auto named = rpc::with_learner(nameless, kCluster, "n4", "host:4").value();
@@ -78,7 +79,7 @@ TEST_CASE("a member that was added by its address gets a name later, and keeps i
   CHECK(names(taken.error(), "holdfast member add"));
 
   const auto learner =
-      rpc::with_learner(three(), kCluster, rpc::name_for_address("host:4", false), "host:4").value();
+      rpc::with_learner(three(), kCluster, name_for_address("host:4", false), "host:4").value();
   CHECK_FALSE(rpc::is_to_vote(kCluster, learner.learners[0]));
 }
 
