@@ -59,12 +59,13 @@ final class OkHttpInterceptor implements Interceptor {
         int resendsLeft = MAX_RESENDS + settings.connectionPool().connectionCount();
         Instance resendTo = null;
         while (!chain.call().isCanceled()) {
-            Instance instance = resendTo != null ? resendTo : router.pick(tried).orElse(null);
-            if (instance == null) {
+            Router.OpenCall call = resendTo != null ? router.open(resendTo) : router.open(tried).orElse(null);
+            if (call == null) {
                 throw error != null ? error : transport.noInstance(service);
             }
+            Instance instance = call.instance();
             var attempt = new OkHttpAttempt(chain, request, router, instance, deadline);
-            try {
+            try (call) { // Closes after a failure is recorded, so that no second trial call starts.
                 return attempt.run(connector.urlFor(request.url(), service, instance), resendsLeft > 0);
             } catch (IOException e) {
                 resendTo = attempt.needsResend() ? instance : null;

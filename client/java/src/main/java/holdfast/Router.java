@@ -1,17 +1,15 @@
 package holdfast;
 
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 /** The instances of a resolver, with the routing policy of docs/internals/client-protocol.md#routing. */
 final class Router {
@@ -33,17 +31,56 @@ final class Router {
         }
     }
 
-    /** The failures in a row, and the length and the end of the last exclusion. */
-    private record History(int failures, long millis, long end) {
-        static final History NONE = new History(0, 0, Long.MIN_VALUE);
-
-        History withFailures(int count) {
-            return new History(Math.min(count, MAX_FAILURES), millis, end);
+    /** An attempt of a transport that has neither received a response header nor failed. Close it once. */
+    record OpenCall(Instance instance, AtomicInteger count) implements AutoCloseable {
+        OpenCall {
+            count.incrementAndGet();
         }
 
-        History excludedAt(long now) {
-            long next = now > end + PROBATION_MILLIS ? FIRST_MILLIS : Math.min(2 * millis, LONGEST_MILLIS);
-            return new History(failures, next, now + next);
+        @Override
+        public void close() {
+            count.decrementAndGet();
+        }
+    }
+
+    /** The calls to one target. The volatile fields are written under the monitor. */
+    private static final class History {
+        private final AtomicInteger openCalls = new AtomicInteger();
+        /** The failures in a row. */
+        private volatile int failures;
+        /** Set from the start of an exclusion until the next success. */
+        private volatile boolean isOnTrial;
+        private volatile long exclusionEnd = Long.MIN_VALUE;
+        private volatile long exclusionMillis;
+
+        boolean isExcluded(long now) {
+            return now < exclusionEnd;
+        }
+
+        boolean isAvailable(long now) {
+            return !isExcluded(now) && !(isOnTrial && openCalls.get() > 0);
+        }
+
+        boolean hasFailed() {
+            return failures > 0 || isOnTrial;
+        }
+
+        void exclude(long now) {
+            exclusionMillis = now > exclusionEnd + PROBATION_MILLIS ? FIRST_MILLIS
+                    : Math.min(2 * exclusionMillis, LONGEST_MILLIS);
+            exclusionEnd = now + exclusionMillis;
+            isOnTrial = true;
+        }
+    }
+
+    private record Candidate(Instance instance, History history) {
+        /** Either all weights are above 0, or all are 0 and count as equal. */
+        long weight() {
+            return Math.max(instance.weight(), 1);
+        }
+
+        int openCalls() {
+            return history.openCalls.get();
         }
     }
 
@@ -57,9 +94,8 @@ final class Router {
 
     // Written under the monitor.
     private volatile List<Instance> instances = List.of();
-    private volatile List<Instance> candidates = List.of();
-    private Set<Target> listed = Set.of();
-    private final Map<Target, History> histories = new ConcurrentHashMap<>();
+    private volatile List<Candidate> candidates = List.of();
+    private volatile Map<Target, History> histories = Map.of();
 
     Router(String near, LongSupplier clockMillis) {
         this.near = near;
@@ -70,53 +106,62 @@ final class Router {
         return instances;
     }
 
-    /** Forgets the failures of the instances that were removed or have moved. */
+    /** Forgets the failures and the open calls of the instances that were removed or have moved. */
     void setInstances(List<Instance> current) {
         monitor.run(() -> {
-            candidates = narrow(current, instance -> instance.weight() > 0);
+            Map<Target, History> next = new HashMap<>();
+            List<Candidate> all = current.stream().map(each -> new Candidate(each, historyOf(each))).toList();
+            all.forEach(each -> next.put(Target.of(each.instance()), each.history()));
+            histories = next;
+            candidates = narrow(all, each -> each.instance().weight() > 0);
             instances = current;
-            listed = current.stream().map(Target::of).collect(Collectors.toSet());
-            histories.keySet().retainAll(listed);
         });
     }
 
     Optional<Instance> pick(Collection<Instance> tried) {
-        List<Instance> remaining = candidates;
+        List<Candidate> remaining = candidates;
         if (remaining.isEmpty()) {
             return Optional.empty();
         }
         if (!tried.isEmpty()) {
             List<Target> avoided = tried.stream().map(Target::of).toList();
-            remaining = narrow(remaining, instance -> !avoided.contains(Target.of(instance)));
+            remaining = narrow(remaining, each -> !avoided.contains(Target.of(each.instance())));
         }
-        if (!histories.isEmpty()) {
-            long now = clockMillis.getAsLong();
-            remaining = narrow(remaining, instance -> !isExcluded(Target.of(instance), now));
-        }
+        long now = clockMillis.getAsLong();
+        remaining = narrow(remaining, each -> each.history().isAvailable(now));
         if (!near.isEmpty()) {
-            int nearest = remaining.stream().mapToInt(this::nearness).max().orElseThrow();
-            remaining = narrow(remaining, instance -> nearness(instance) == nearest);
+            int nearest = remaining.stream().mapToInt(each -> nearness(each.instance())).max().orElseThrow();
+            remaining = narrow(remaining, each -> nearness(each.instance()) == nearest);
         }
-        return Optional.of(rotate(remaining));
+        Candidate next = atPosition(remaining, rotation.addAndGet(ROTATION_STEP));
+        return Optional.of(substituteIfBusy(next, remaining).instance());
+    }
+
+    /** Picks an instance and opens a call atomically, so that an instance on trial receives only one call. */
+    Optional<OpenCall> open(Collection<Instance> tried) {
+        return monitor.get(() -> pick(tried).map(this::open));
+    }
+
+    OpenCall open(Instance instance) {
+        return new OpenCall(instance, historyOf(instance).openCalls);
     }
 
     void record(Instance instance, Outcome outcome) {
-        var target = Target.of(instance);
-        if (outcome == Outcome.SUCCESS && histories.getOrDefault(target, History.NONE).failures() == 0) {
+        History history = historyOf(instance);
+        if (outcome == Outcome.SUCCESS && !history.hasFailed()) {
             return;
         }
         monitor.run(() -> {
             long now = clockMillis.getAsLong();
             if (outcome == Outcome.SUCCESS) {
-                histories.computeIfPresent(target, (key, history) -> history.withFailures(0));
-            } else if (listed.contains(target) && !isExcluded(target, now)) {
-                History history = histories.getOrDefault(target, History.NONE);
-                if (outcome == Outcome.FAILURE) {
-                    history = history.withFailures(history.failures() + 1);
+                history.failures = 0;
+                history.isOnTrial = false;
+            } else if (!history.isExcluded(now)) {
+                history.failures = Math.min(history.failures + 1, MAX_FAILURES);
+                boolean keepsFailing = history.isOnTrial || history.failures == MAX_FAILURES;
+                if (outcome == Outcome.UNREACHABLE || keepsFailing && leavesHalf(history, now)) {
+                    history.exclude(now);
                 }
-                boolean excludes = outcome == Outcome.UNREACHABLE
-                        || history.failures() == MAX_FAILURES && leavesHalf(target, now);
-                histories.put(target, excludes ? history.excludedAt(now) : history);
             }
         });
     }
@@ -132,13 +177,31 @@ final class Router {
                 >= REQUESTS_PER_RETRY;
     }
 
-    private boolean isExcluded(Target target, long now) {
-        return now < histories.getOrDefault(target, History.NONE).end();
+    /** Returns a new history if the instance is not listed. */
+    private History historyOf(Instance instance) {
+        History history = histories.get(Target.of(instance));
+        return history != null ? history : new History();
     }
 
-    private boolean leavesHalf(Target next, long now) {
-        return candidates.stream().map(Target::of)
-                .filter(target -> target.equals(next) || isExcluded(target, now)).count()
+    /** An instance that has just failed is no substitute, because failing quickly would attract calls. */
+    private static Candidate substituteIfBusy(Candidate next, List<Candidate> remaining) {
+        if (next.openCalls() == 0) {
+            return next;
+        }
+        double calls = remaining.stream().mapToLong(Candidate::openCalls).sum() + 1;
+        double weights = totalWeight(remaining);
+        Predicate<Candidate> isBusy = each -> each.openCalls() * weights >= calls * each.weight();
+        if (!isBusy.test(next)) {
+            return next;
+        }
+        List<Candidate> substitutes =
+                remaining.stream().filter(each -> !isBusy.test(each) && !each.history().hasFailed()).toList();
+        return substitutes.isEmpty() ? next : atPosition(substitutes, ThreadLocalRandom.current().nextLong());
+    }
+
+    private boolean leavesHalf(History next, long now) {
+        return candidates.stream().map(Candidate::history)
+                .filter(history -> history == next || history.isExcluded(now)).count()
                 <= candidates.size() / 2;
     }
 
@@ -152,20 +215,26 @@ final class Router {
         return zone.equals(near) ? Integer.MAX_VALUE : shared;
     }
 
-    /** Either all weights are above 0, or all are 0 and count as equal. */
-    private Instance rotate(List<Instance> choices) {
-        long total = choices.stream().mapToLong(instance -> Math.max(instance.weight(), 1)).sum();
-        long point = Math.multiplyHigh(rotation.addAndGet(ROTATION_STEP) >>> 1, 2 * total); // below total
+    /** Divides the range of an unsigned position among the choices, in proportion to their weights. */
+    private static Candidate atPosition(List<Candidate> choices, long position) {
+        long point = Math.multiplyHigh(position >>> 1, 2 * totalWeight(choices)); // below the total
         int index = -1;
         while (point >= 0) {
-            point -= Math.max(choices.get(++index).weight(), 1);
+            point -= choices.get(++index).weight();
         }
         return choices.get(index);
     }
 
-    /** Returns all instances if none matches. */
-    private static List<Instance> narrow(List<Instance> all, Predicate<Instance> condition) {
-        List<Instance> matching = all.stream().filter(condition).toList();
+    private static long totalWeight(List<Candidate> choices) {
+        return choices.stream().mapToLong(Candidate::weight).sum();
+    }
+
+    /** Returns all candidates if none matches. */
+    private static List<Candidate> narrow(List<Candidate> all, Predicate<Candidate> condition) {
+        if (all.stream().allMatch(condition)) {
+            return all;
+        }
+        List<Candidate> matching = all.stream().filter(condition).toList();
         return matching.isEmpty() ? all : matching;
     }
 }

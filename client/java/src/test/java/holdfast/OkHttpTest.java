@@ -18,7 +18,9 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.KeyManagerFactory;
@@ -177,6 +179,50 @@ class OkHttpTest extends ServerTestBase {
             }
         }
         assertEquals(Set.of("a"), responses(http));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"response", "cancellation", "error", "exception"})
+    void anInstanceIsBusyFromConnectingUntilTheAttemptEnds(String end) throws Exception {
+        serve(service, "a", (head, socket) -> reply(socket, 200, "", "a"));
+        RawServer slow = listen((head, socket) -> reply(socket, 200, "", "b"));
+        client.register(service, Instance.of("b", "slow", slow.address().getPort()));
+        var isConnecting = new CompletableFuture<Void>();
+        var mayConnect = new CompletableFuture<Void>();
+        OkHttpClient http = install(new OkHttpClient.Builder().dns(host -> {
+            if (host.equals("slow") && isConnecting.complete(null)) {
+                mayConnect.join();
+            }
+            return List.of(slow.address().getAddress());
+        }).addNetworkInterceptor(chain -> {
+            if (chain.request().url().encodedPath().equals("/error") && isConnecting.isDone()) {
+                throw new IOException("broken");
+            } else if (chain.request().url().encodedPath().equals("/exception") && isConnecting.isDone()) {
+                throw new IllegalStateException("a bug in an interceptor");
+            }
+            return chain.proceed(chain.request());
+        }));
+        okhttp3.Call call;
+        FutureTask<Response> result;
+        do {
+            call = http.newCall(new Request.Builder().url(url + end).post(EMPTY).build());
+            var started = new FutureTask<>(call::execute);
+            result = started;
+            new Thread(started).start();
+            eventually("the call ends or hangs", () -> started.isDone() || isConnecting.isDone());
+        } while (!isConnecting.isDone());
+        assertEquals(Set.of("a"), responses(http));
+
+        if (end.equals("cancellation")) {
+            call.cancel();
+        }
+        mayConnect.complete(null);
+        if (end.equals("response")) {
+            assertEquals(200, await(result).code()); // The body stays unread.
+        } else {
+            assertFails(Exception.class, result);
+        }
+        assertEquals(Set.of("a", "b"), responses(http));
     }
 
     @Test

@@ -8,8 +8,13 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
@@ -29,6 +34,7 @@ class RouterTest {
     private static void run(Json routingCase) {
         var now = new AtomicLong(-60_000); // System.nanoTime can be negative.
         var router = new Router(routingCase.text("near"), now::get);
+        Map<String, Deque<Router.OpenCall>> open = new HashMap<>();
         for (Json step : routingCase.list("steps")) {
             String label =
                     routingCase.text("name") + ": " + new String(step.encode(), StandardCharsets.UTF_8);
@@ -47,6 +53,13 @@ class RouterTest {
                             Stream.generate(() -> router.pick(tried).orElseThrow().id()).limit(within);
                     assertEquals(Set.copyOf(step.texts("picks")), picks.collect(Collectors.toSet()), label);
                 });
+            } else if (step.has("shares")) {
+                checkShares(router, step.get("shares"), label);
+            } else if (step.has("open")) {
+                var calls = open.computeIfAbsent(step.text("open"), id -> new ArrayDeque<>());
+                repeat(step.number("times"), () -> calls.add(router.open(find(router, step.text("open")))));
+            } else if (step.has("close")) {
+                repeat(step.number("times"), () -> open.get(step.text("close")).remove().close());
             } else if (step.has("requests")) {
                 repeat(step.number("requests"), router::countRequest);
             } else {
@@ -54,6 +67,17 @@ class RouterTest {
                 Stream<Boolean> grants = Stream.generate(router::takeRetry).limit(1000);
                 assertEquals(step.number("retries"), grants.takeWhile(granted -> granted).count(), label);
             }
+        }
+    }
+
+    private static void checkShares(Router router, Json shares, String label) {
+        List<String> picks =
+                Stream.generate(() -> router.pick(List.of()).orElseThrow().id()).limit(3000).toList();
+        for (Instance instance : router.instances()) {
+            List<Json> range = shares.list(instance.id());
+            int count = Collections.frequency(picks, instance.id());
+            assertTrue(range.isEmpty() || range.get(0).number() <= count && count <= range.get(1).number(),
+                    label + ": " + instance.id() + " has " + count + " picks");
         }
     }
 
