@@ -115,6 +115,7 @@ class Router {
       const instance = picker.pick(tried);
       if (!instance) throw this.#unavailable(name);
       tried.push(instance.id);
+      const closeCall = picker.openCall(instance);
       try {
         return await send(outgoing, service, instance, (outcome) => picker.record(instance, outcome));
       } catch (error) {
@@ -122,6 +123,8 @@ class Router {
         if (!(error instanceof AttemptFailure)) throw error;
         if (error.stage === "connecting") continue;
         if (!(error.stage === "handshake" || isRepeatable(outgoing)) || !picker.takeRetry()) throw error;
+      } finally {
+        closeCall();
       }
     }
   }

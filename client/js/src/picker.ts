@@ -23,9 +23,19 @@ export interface Target {
 interface Entry<T> {
   readonly instance: T;
   readonly nearness: number;
-  failures: number;
-  exclusion: { readonly lengthMs: number; readonly until: number } | undefined;
+  readonly history: History;
 }
+
+/** The calls to one instance. The history outlives changes of the list. */
+interface History {
+  openCalls: number;
+  failures: number;
+  /** True from an exclusion until the next success. */
+  isOnTrial: boolean;
+  exclusion?: { readonly lengthMs: number; readonly until: number };
+}
+
+type Weighted = Entry<{ readonly weight: number }>;
 
 /** The routing policy of one resolver: picks instances, excludes failing instances and limits retries. */
 export class Picker<T extends Target & { readonly weight: number; readonly zone: string }> {
@@ -42,8 +52,8 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
 
   update(instances: readonly T[]): void {
     const all = instances.map((instance) => {
-      const { failures = 0, exclusion } = this.#find(instance) ?? {};
-      return { instance, nearness: nearness(instance.zone, this.#near), failures, exclusion };
+      const history = this.#find(instance)?.history ?? { openCalls: 0, failures: 0, isOnTrial: false };
+      return { instance, nearness: nearness(instance.zone, this.#near), history };
     });
     this.#entries = new Map(all.map((entry) => [entry.instance.id, entry]));
     this.#candidates = narrow(all, ({ instance }) => instance.weight > 0);
@@ -53,29 +63,42 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
   pick(tried: readonly string[] = []): T | undefined {
     const time = now();
     const untried = narrow(this.#candidates, ({ instance }) => !tried.includes(instance.id));
-    const included = narrow(untried, (entry) => !isExcluded(entry, time));
+    const included = narrow(untried, (entry) => !isExcluded(entry, time) && !hasTrialCall(entry));
     const nearest = included.reduce((max, entry) => Math.max(max, entry.nearness), 0);
     const choices = included.filter((entry) => entry.nearness === nearest);
     this.#position = (this.#position + ROTATION_STEP) % 1;
-    let rest = Math.floor(this.#position * choices.reduce((sum, entry) => sum + shareOf(entry), 0));
-    return choices.find((entry) => (rest -= shareOf(entry)) < 0)?.instance;
+    const turn = entryAt(choices, this.#position);
+    return turn && replaceIfBusy(turn, choices).instance;
+  }
+
+  /** Counts an open call to a picked instance. The caller must run the returned function exactly once. */
+  openCall(target: Target): () => void {
+    const history = this.#find(target)?.history ?? { openCalls: 0 };
+    history.openCalls++;
+    return () => { history.openCalls--; };
   }
 
   record(target: Target, outcome: Outcome): void {
     const time = now();
     const entry = this.#find(target);
     if (!entry) return;
-    if (outcome === "success") entry.failures = 0;
-    if (outcome === "success" || isExcluded(entry, time)) return;
+    const { history } = entry;
+    if (outcome === "success") {
+      history.failures = 0;
+      history.isOnTrial = false;
+      return;
+    }
+    if (isExcluded(entry, time)) return;
     if (outcome === "failure") {
-      if (++entry.failures < FAILURES_TO_EXCLUDE) return;
+      if (++history.failures < FAILURES_TO_EXCLUDE && !history.isOnTrial) return;
       const excluded = this.#candidates.filter((other) => other === entry || isExcluded(other, time));
       if (2 * excluded.length > this.#candidates.length) return;
     }
-    const last = entry.exclusion;
+    const last = history.exclusion;
     const isRepeated = last && time < last.until + PROBATION_MS;
     const lengthMs = isRepeated ? Math.min(2 * last.lengthMs, MAX_EXCLUSION_MS) : FIRST_EXCLUSION_MS;
-    entry.exclusion = { lengthMs, until: time + lengthMs };
+    history.exclusion = { lengthMs, until: time + lengthMs };
+    history.isOnTrial = true;
   }
 
   /** Adds a request's share to the retry budget. */
@@ -97,11 +120,35 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
 }
 
 /** An instance with weight 0 is a candidate only if all weights are 0. They then count as equal. */
-function shareOf({ instance }: Entry<{ readonly weight: number }>): number {
+function shareOf({ instance }: Weighted): number {
   return instance.weight || 1;
 }
 
-function isExcluded({ exclusion }: Entry<unknown>, time: number): boolean {
+function totalShareOf(entries: Weighted[]): number {
+  return entries.reduce((sum, entry) => sum + shareOf(entry), 0);
+}
+
+/** `position` is a fraction of the total weight. */
+function entryAt<E extends Weighted>(entries: E[], position: number): E | undefined {
+  let rest = Math.floor(position * totalShareOf(entries));
+  return entries.find((entry) => (rest -= shareOf(entry)) < 0);
+}
+
+/** An instance that has its share of the open calls loses its turn, unless there is no substitute. */
+function replaceIfBusy<E extends Weighted>(turn: E, choices: E[]): E {
+  const allCalls = choices.reduce((sum, { history }) => sum + history.openCalls, 1);
+  const allShares = totalShareOf(choices);
+  const isBusy = (entry: E): boolean => entry.history.openCalls * allShares >= allCalls * shareOf(entry);
+  if (!isBusy(turn)) return turn;
+  const isHealthy = ({ history }: E): boolean => history.failures === 0 && !history.isOnTrial;
+  return entryAt(choices.filter((entry) => isHealthy(entry) && !isBusy(entry)), Math.random()) ?? turn;
+}
+
+function hasTrialCall({ history }: Entry<unknown>): boolean {
+  return history.isOnTrial && history.openCalls > 0;
+}
+
+function isExcluded({ history: { exclusion } }: Entry<unknown>, time: number): boolean {
   return exclusion !== undefined && time < exclusion.until;
 }
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 import math
 import threading
 import weakref
-from collections.abc import Callable, Container, Coroutine, Iterable, Mapping
+from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, Literal, NoReturn, TypeVar, cast
 
@@ -18,7 +18,7 @@ from ._model import Compare, Instance, Json, Step, TransactionResult, transactio
 from ._nesting import own
 from ._options import Path
 from ._reasons import failed
-from ._rotation import Key
+from ._rotation import Rotation
 from ._runtime import Loop, logger
 from ._services import Registrar, ServiceView
 from ._settings import Snapshot, TypedMapping, ValidatedSnapshot
@@ -294,14 +294,14 @@ class BaseResolver(Handle[ServiceView]):
 
     def pick(self) -> Instance:
         """Chooses an instance by weight, from memory. Without an instance, the error is "service_not_found"."""
-        return self._pick(())
+        return self._rotation().pick()
 
-    def _pick(self, tried: Container[Key]) -> Instance:
+    def _rotation(self) -> Rotation:
         self._resource.core.current()  # for a fork that ran no hooks
         rotation = self._resource.state
         if not rotation.instances:
             raise rejected("service_not_found", f"the service {self._resource.service!r} has no routable instance")
-        return rotation.pick(tried)
+        return rotation
 
 
 def replaces(error: BaseException | None) -> bool:

@@ -7,7 +7,8 @@ import math
 import os
 import random
 import threading
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
+from functools import partial
 from typing import Literal
 
 from ._clock import now
@@ -27,6 +28,10 @@ _random = random.SystemRandom()  # differs between processes, even if the applic
 
 def key_of(instance: Instance) -> Key:
     return instance.id, instance.address, instance.port
+
+
+def _draw(instances: Sequence[Instance]) -> Instance:
+    return _random.choices(instances, [one.weight or 1 for one in instances])[0]
 
 
 class RetryBudget:
@@ -50,17 +55,22 @@ class History:
 
     def __init__(self) -> None:
         self.failures = 0  # in a row
+        self.is_on_trial = False  # from an exclusion until the next success
+        self.open_calls: set[object] = set()  # Unlike a counter, a set needs no lock.
         self.tls_name = ""  # the name that the next TLS handshake tries first
         self._exclusion = (-math.inf, 0.0)  # The end and the length are one tuple, so that threads need no lock.
 
     def is_excluded(self) -> bool:
         return now() < self._exclusion[0]
 
+    def is_available(self) -> bool:
+        return not (self.is_excluded() or (self.is_on_trial and self.open_calls))
+
     def exclude(self) -> None:
         (end, length), time = self._exclusion, now()
         if time >= end:
             length = min(2 * length, _MAX_EXCLUSION) if time < end + _PROBATION else _MIN_EXCLUSION
-            self._exclusion = (time + length, length)
+            self._exclusion, self.is_on_trial = (time + length, length), True
 
 
 class Rotation:
@@ -76,7 +86,7 @@ class Rotation:
         self._preferred = self._nearest(self._candidates)
         self._bounds = list(itertools.accumulate(one.weight or 1 for one in self._preferred))
         self._turns = itertools.count(_random.getrandbits(32))
-        self._excluding = threading.Lock()  # A forked child creates a new rotation, and therefore a new lock.
+        self._lock = threading.Lock()  # A forked child creates a new rotation, and therefore a new lock.
         known = previous._histories if previous else {}
         self._histories: dict[Key, History] = {key: known.get(key) or History() for key in map(key_of, self.instances)}
 
@@ -85,11 +95,24 @@ class Rotation:
             # Multiples of the golden ratio spread evenly, so even a short run of picks follows the weights.
             fraction = next(self._turns) * 0x9E3779B97F4A7C15 % 2**64
             instance = self._preferred[bisect.bisect_right(self._bounds, fraction * self._bounds[-1] >> 64)]
-            if key_of(instance) not in tried and not self._is_excluded(instance):
-                return instance
-        untried = [one for one in self._candidates if key_of(one) not in tried] or self._candidates
-        remaining = self._nearest([one for one in untried if not self._is_excluded(one)] or untried)
-        return _random.choices(remaining, [one.weight or 1 for one in remaining])[0]
+            if key_of(instance) not in tried and (history := self.history(instance)).is_available():
+                return self._replace_if_busy(instance, self._remaining(tried)) if history.open_calls else instance
+        remaining = self._remaining(tried)
+        return self._replace_if_busy(_draw(remaining), remaining)
+
+    def open_call(self, tried: Container[Key]) -> tuple[Instance, Callable[[], None]]:
+        """Picks an instance. Also returns the function that closes the call, which is idempotent."""
+        call = object()
+        with self._lock:  # Otherwise two threads could both make the trial call.
+            instance = self.pick(tried)
+            calls = self.history(instance).open_calls
+            calls.add(call)
+        return instance, partial(calls.discard, call)
+
+    def forget_open_calls(self) -> None:
+        """A forked child lacks the threads that would close the parent's calls."""
+        for history in self._histories.values():
+            history.open_calls.clear()
 
     def history(self, instance: Instance) -> History:
         """An instance that has left the list gets a temporary history."""
@@ -98,14 +121,32 @@ class Rotation:
     def record(self, instance: Instance, outcome: Outcome) -> None:
         history = self.history(instance)
         if outcome == "success":
-            history.failures = 0
+            history.failures, history.is_on_trial = 0, False
         elif outcome == "unreachable":
             history.exclude()
         elif not history.is_excluded():
-            with self._excluding:
+            with self._lock:
                 history.failures += 1
-                if history.failures >= _MAX_FAILURES and self._can_exclude_another():
+                if (history.is_on_trial or history.failures >= _MAX_FAILURES) and self._can_exclude_another():
                     history.exclude()
+
+    def _remaining(self, tried: Container[Key]) -> Sequence[Instance]:
+        untried = [one for one in self._candidates if key_of(one) not in tried] or self._candidates
+        return self._nearest([one for one in untried if self.history(one).is_available()] or untried)
+
+    def _replace_if_busy(self, instance: Instance, remaining: Sequence[Instance]) -> Instance:
+        histories = [self.history(one) for one in remaining]
+        all_calls = sum(len(history.open_calls) for history in histories) + 1
+        all_weights = sum(one.weight or 1 for one in remaining)
+
+        def is_busy(one: Instance, history: History) -> bool:
+            return len(history.open_calls) * all_weights >= all_calls * (one.weight or 1)
+
+        if not is_busy(instance, self.history(instance)):
+            return instance
+        substitutes = [one for one, history in zip(remaining, histories, strict=True)
+                       if not (is_busy(one, history) or history.failures or history.is_on_trial)]
+        return _draw(substitutes) if substitutes else instance
 
     def _can_exclude_another(self) -> bool:
         return sum(map(self._is_excluded, self._candidates)) < len(self._candidates) // 2

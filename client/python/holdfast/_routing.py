@@ -9,7 +9,7 @@ import contextlib
 import ipaddress
 import ssl
 import sys
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from typing import Literal
 
 from ._errors import invalid, rejected
@@ -97,7 +97,7 @@ class TlsPolicy:
 
 
 class Attempts:
-    """The attempts of one request. `tls` is None for plain HTTP.
+    """The attempts of one request. `tls` is None for plain HTTP. The transport must call `close()` on every path.
 
     A handshake of the ssl module verifies one name. If the certificate lacks that name, the same attempt connects
     again with the other name, and later requests to the instance start with that name.
@@ -113,6 +113,7 @@ class Attempts:
         self._tried: list[Key] = []
         self._names: list[str] = []  # that the current attempt can still try
         self._is_recorded = True  # False while an attempt is in progress
+        self._close_call: Callable[[], None] = lambda: None
         self._unrelated_error = sys.exc_info()[1]  # The caller may be in an `except` block.
         self._view.state.budget.add_request()
 
@@ -123,13 +124,18 @@ class Attempts:
 
     def next(self) -> Instance:
         if self._is_recorded:
-            self.instance = self._resolver._pick(self._tried)
+            self.close()
+            self.instance, self._close_call = self._resolver._rotation().open_call(self._tried)
             self._tried.append(key_of(self.instance))
             self._is_recorded = False
             if self._tls:
                 first = self._view.state.history(self.instance).tls_name
                 self._names = sorted(self._tls.names(self._view.service, self.instance.address), key=first.__ne__)
         return self.instance
+
+    def close(self) -> None:
+        """Closes the open call. The outcome can still be recorded at the end of the response body."""
+        self._close_call()
 
     def read_body(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
         self.is_reading_body = True

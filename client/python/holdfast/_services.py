@@ -405,6 +405,7 @@ class ServiceView(View[Rotation]):
         self._is_from_open_stream = False
         # Each child starts at its own position.
         self.state = Rotation(self.state.instances, self.state, self._near, self.state.is_last_known)
+        self.state.forget_open_calls()
         super().on_forked(successor)
 
     def recover(self, error: HoldfastError) -> bool:

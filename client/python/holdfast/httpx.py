@@ -53,14 +53,14 @@ class Transport(httpx.BaseTransport):
             return self._base.handle_request(request)
         with _resolving(request):
             resolver = self._resolvers.find(service) or self._resolvers.add(service, self._client.resolver(service))
-        call = _Call(request, resolver, self._tls)
-        while True:
-            routed = call.next_request(call.trace)
-            try:
-                return call.watch(self._base.handle_request(routed))
-            except Exception as error:
-                if not call.recover(error):
-                    raise
+        with contextlib.closing(_Call(request, resolver, self._tls)) as call:
+            while True:
+                routed = call.next_request(call.trace)
+                try:
+                    return call.watch(self._base.handle_request(routed))
+                except Exception as error:
+                    if not call.recover(error):
+                        raise
 
     def close(self) -> None:
         self._resolvers.clear()
@@ -85,17 +85,17 @@ class AsyncTransport(httpx.AsyncBaseTransport):
         with _resolving(request):
             resolver = (self._resolvers.find(service)
                         or self._resolvers.add(service, await self._client.resolver(service)))
-        call = _Call(request, resolver, self._tls)
-        while True:
-            routed = call.next_request(call.trace_async)
-            try:
-                return call.watch(await self._base.handle_async_request(routed))
-            except asyncio.CancelledError:
-                call.record_cancellation()
-                raise
-            except Exception as error:
-                if not call.recover(error):
+        with contextlib.closing(_Call(request, resolver, self._tls)) as call:
+            while True:
+                routed = call.next_request(call.trace_async)
+                try:
+                    return call.watch(await self._base.handle_async_request(routed))
+                except asyncio.CancelledError:
+                    call.record_cancellation()
                     raise
+                except Exception as error:
+                    if not call.recover(error):
+                        raise
 
     async def aclose(self) -> None:
         self._resolvers.clear()
@@ -157,6 +157,9 @@ class _Call:
     async def trace_async(self, event: str, arguments: dict[str, Any]) -> None:
         if pending := self.trace(event, arguments):
             await pending
+
+    def close(self) -> None:
+        self._attempts.close()
 
     def record_cancellation(self) -> None:
         if self._last_step or not self._has_trace:  # Otherwise the request was still waiting for the pool.

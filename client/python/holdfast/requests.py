@@ -63,21 +63,22 @@ class Adapter(BaseAdapter):
             resolver = self._resolvers.find(service) or self._resolvers.add(service, self._client.resolver(service))
         attempts = Attempts(resolver, self._tls if url.scheme == "https" else None,
                             is_in_memory and is_idempotent(request.method or "", request.headers))
-        while True:
-            with _resolving(service, request):
-                attempts.next()
-            base = _verifying(self._base, attempts.tls_name) if attempts.tls_name else self._base
-            try:
-                response: requests.Response = base.send(_routed(request, attempts), proxies={}, **options)
-            except Exception as error:
-                if not (stage := _failed_stage(attempts.causes(error))) or not attempts.recover(error, stage):
-                    raise
-            else:
-                # Redirects and authentication continue with the name of the service.
-                vars(response).update(url=request.url, request=request, connection=self)
-                attempts.on_response(response.status_code)
-                _watch_body(response.raw, attempts)
-                return response
+        with contextlib.closing(attempts):
+            while True:
+                with _resolving(service, request):
+                    attempts.next()
+                base = _verifying(self._base, attempts.tls_name) if attempts.tls_name else self._base
+                try:
+                    response: requests.Response = base.send(_routed(request, attempts), proxies={}, **options)
+                except Exception as error:
+                    if not (stage := _failed_stage(attempts.causes(error))) or not attempts.recover(error, stage):
+                        raise
+                else:
+                    # Redirects and authentication continue with the name of the service.
+                    vars(response).update(url=request.url, request=request, connection=self)
+                    attempts.on_response(response.status_code)
+                    _watch_body(response.raw, attempts)
+                    return response
 
     def close(self) -> None:
         self._resolvers.clear()

@@ -181,6 +181,28 @@ describeWithMember("fetch", (member) => {
     }
   });
 
+  it("a call is open until its response header arrives or it is aborted", async (test) => {
+    const reached = [];
+    const start = (id) => serve(test, (request, response) => respond(request, response, reached.push(id)));
+    const { call, origin } = await publish(test, [await start(0), await start(1)]);
+    async function usedInstances() {
+      reached.length = 0;
+      for (let count = 0; count < 10; count++) await (await call(`${origin}/echo`)).text();
+      return [...new Set(reached)].sort();
+    }
+    const controller = new AbortController();
+    const hanging = call(`${origin}/hang`, { signal: controller.signal });
+    await until(() => reached.length > 0, "the request arrives");
+    const other = 1 - reached[0];
+    assert.deepEqual(await usedInstances(), [other]);
+    controller.abort();
+    await assert.rejects(hanging);
+    assert.deepEqual(await usedInstances(), [0, 1]);
+    const stalled = await call(`${origin}/stall`);
+    assert.deepEqual(await usedInstances(), [0, 1]);
+    await stalled.body.cancel();
+  });
+
   it("a Request's signal aborts the body after a garbage collection", async (test) => {
     const { call, origin } = await publish(test, [await serve(test, respond)]);
     const controller = new AbortController();

@@ -11,6 +11,7 @@ for (const { name, near, steps } of CASES) {
     let time = 0;
     test.mock.method(performance, "now", () => time);
     const picker = new Picker(near);
+    const closers = {};
     let instances = [];
     for (const [index, step] of steps.entries()) {
       const repeat = (length, action) => Array.from({ length }, action);
@@ -27,6 +28,17 @@ for (const { name, near, steps } of CASES) {
           const picked = new Set(repeat(within, () => picker.pick(step.tried)?.id));
           assert.deepEqual(picked, new Set(step.picks), `step ${index}`);
         }
+      } else if ("shares" in step) {
+        const picked = repeat(3000, () => picker.pick().id);
+        for (const [id, [minimum, maximum]] of Object.entries(step.shares)) {
+          const count = picked.filter((one) => one === id).length;
+          assert.ok(minimum <= count && count <= maximum, `step ${index}: ${id} was picked ${count} times`);
+        }
+      } else if ("open" in step) {
+        const instance = instances.find(({ id }) => id === step.open);
+        (closers[step.open] ??= []).push(...repeat(step.times, () => picker.openCall(instance)));
+      } else if ("close" in step) {
+        repeat(step.times, () => closers[step.close].shift()());
       } else if ("requests" in step) {
         repeat(step.requests, () => picker.countRequest());
       } else {

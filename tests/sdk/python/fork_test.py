@@ -28,6 +28,21 @@ def application(environ, start_response):
 
 
 class Fork(SdkCase):
+    def test_a_child_does_not_count_the_open_calls_of_its_parent(self) -> None:
+        output = self.run_program("""
+            with holdfast.Client() as client:
+                for name in "ab":
+                    client.register(NAME, id=name, address="127.0.0.1", port=1)
+                resolver = client.resolver(NAME)
+                resolver._rotation().open_call(())
+                if child := os.fork():
+                    os.waitpid(child, 0)
+                print(len({resolver.pick().id for _ in range(20)}), flush=True)
+                if not child:
+                    os._exit(0)
+        """)
+        self.assertEqual(output.split(), ["2", "1"])
+
     def test_multiprocessing_children_write_and_follow_on_their_own(self):
         output = self.run_program("""
             import multiprocessing

@@ -1,6 +1,8 @@
 """Runs the shared cases of the routing policy on a clock that the test advances."""
+import collections
 import json
 import unittest
+from collections.abc import Callable
 from typing import Any
 from unittest import mock
 
@@ -21,6 +23,7 @@ class Cases(unittest.TestCase):
         for case in cases:
             with self.subTest(case["name"]), mock.patch("holdfast._rotation.now", lambda: self.time_ms / 1000):
                 self.time_ms, self.rotation = 0, Rotation(())
+                self.closers: dict[str, list[Callable[[], None]]] = collections.defaultdict(list)
                 for step in case["steps"]:
                     self.run_step(step, case.get("near", ""))
 
@@ -39,6 +42,16 @@ class Cases(unittest.TestCase):
             within = step.get("within", 300)
             for _ in range(300 // within):
                 self.assertEqual({rotation.pick(tried).id for _ in range(within)}, set(step["picks"]), step)
+        elif "shares" in step:
+            counts = collections.Counter(rotation.pick().id for _ in range(3000))
+            for name, (minimum, maximum) in step["shares"].items():
+                self.assertTrue(minimum <= counts[name] <= maximum, (step, counts))
+        elif "open" in step:
+            others = [key_of(one) for one in rotation.instances if one.id != step["open"]]
+            self.closers[step["open"]] += [rotation.open_call(others)[1] for _ in range(step["times"])]
+        elif "close" in step:
+            for _ in range(step["times"]):
+                self.closers[step["close"]].pop(0)()
         elif "requests" in step:
             for _ in range(step["requests"]):
                 rotation.budget.add_request()

@@ -56,6 +56,8 @@ class Scenarios:
         self.enterContext(mock.patch.object(Rotation, "pick", lambda rotation, tried: min(
             rotation.instances, key=lambda one: (key_of(one) in tried, rotation._is_excluded(one)))))
         self.recorded = self.enterContext(mock.patch.object(Rotation, "record", autospec=True, side_effect=Rotation.record))
+        self.opened = self.enterContext(mock.patch.object(Rotation, "open_call", autospec=True, side_effect=Rotation.open_call))
+        self.addCleanup(lambda: self.assertEqual(self.open_calls(), [], "a call has stayed open"))
         self.client = self.connect()
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
         self.ca = f"{self.folder}/ca"
@@ -99,10 +101,30 @@ class Scenarios:
         self.recorded.reset_mock()
         return outcomes
 
+    def open_calls(self) -> list[str]:
+        """Returns the instance of each open call."""
+        rotations = {call.args[0] for call in self.opened.call_args_list}
+        return [one.id for rotation in rotations for one in rotation.instances for _ in rotation.history(one).open_calls]
+
     def stream(self, error=None):
         yield b"streamed"
         if error:
             raise error
+
+    def test_only_the_current_attempt_is_open(self) -> None:
+        self.serve("a", "refuse")
+        server, seen = self.serve("b"), []
+        server.verify_request = lambda *_: seen.append(self.open_calls()) or True
+        self.assertEqual(self.open()("GET", self.url).text, "ok")
+        self.assertEqual(seen, [["b"]])
+
+    def test_an_interrupted_request_closes_its_call(self) -> None:
+        class Interrupt(BaseException):
+            pass
+
+        self.serve("a").handle_error = lambda *_: None
+        self.assertRaises(Interrupt, self.open(), "POST", self.url, self.stream(Interrupt()))
+        self.assertEqual((self.opened.call_count, self.open_calls()), (1, []))
 
     def test_a_request_that_was_never_sent_moves_on_with_its_body(self):
         self.serve("a", "refuse")
