@@ -5,6 +5,7 @@ import stat
 import time
 
 from asyncio_split import front_end_cases
+from members import Members
 from scenario import LONG_TTL_MS, Scenario, encoded, throughout, until
 
 OUTAGE_TIMEOUT_MS = 3000
@@ -160,25 +161,45 @@ class Files(Cached):
 class WithoutQuorum(Cached):
     size = 3
 
-    def test_a_file_is_preferred_to_a_member_unless_the_file_is_empty(self):
-        writer, empty = self.connect(), {"file": self.folder / "empty", "service": "late"}
-        self.fill(writer)
-        self.assertIsNone(first_pick(writer, self.resolve(writer, **empty)))
-        until(empty["file"].exists, "the empty list is written")
+    def write_file(self, cluster, service):
+        """Saves a list with only the instance "cached". A change shows that the watch, which names the cluster, has started."""
+        writer = self.connect(endpoints=[cluster.proxies[name].address for name in cluster.names[:2]], discovery=False)
+        cluster.register(service, "cached", tags=["v2"])
+        resolver = self.resolve(writer, self.folder / service, service=service)
+        writer.result(resolver)
+        cluster.register(service, "cached", tags=["v2"], port=8082)
+        until(lambda: writer.call("pick", handle=resolver)["port"] == 8082, "the change arrives")
+        writer.release(resolver)
         writer.call("close")
-        self.cluster.call("registry/deregister", service=self.name, id="cached")
-        for service in (self.name, "late"):
-            self.cluster.register(service, "current", tags=["v2"])
+
+    def test_a_member_is_preferred_to_a_file_if_its_list_is_newer_not_empty_and_from_the_same_cluster(self):
+        with Members(1) as other:
+            self.write_file(other, "foreign")
+        writer = self.connect()
+        self.assertIsNone(first_pick(writer, self.resolve(writer, self.folder / "late", service="late")))
+        until((self.folder / "late").exists, "the empty list is written")
+        writer.call("close")
+        for service in ("newer", "emptied"):
+            self.write_file(self.cluster, service)
+            self.cluster.call("registry/deregister", service=service, id="cached")
+        for service in ("newer", "late", "foreign", "older"):
+            self.cluster.register(service, "listed", tags=["v2"])
         self.cluster.call("cluster/revision", members=["n3"])  # The surviving member has applied the changes.
+        self.cluster.partition("n3")
+        self.cluster.call("registry/deregister", service="older", id="listed", tolerate=["service_not_found"])
+        self.write_file(self.cluster, "older")
         self.cluster.crash("n1")
         self.cluster.crash("n2")
 
         # A resolver waits for a quorum during half of the timeout.
         near, cut_off = self.connect(timeout_ms=10_000), self.connect(endpoints=[self.proxy.address], timeout_ms=10_000)
-        for client, resolver, expected in [(near, self.resolve(near), "cached"), (near, self.resolve(near, **empty), "current"),
-                                           (cut_off, self.resolve(cut_off, **empty), None)]:
-            self.assertEqual(first_pick(client, resolver), expected)
-            self.assertTrue(client.call("is_stale", handle=resolver)["stale"])
+        cases = [(near, "newer", "listed"), (near, "late", "listed"), (near, "emptied", "cached"), (near, "older", "cached"),
+                 (near, "foreign", "cached"), (cut_off, "newer", "cached"), (cut_off, "late", None)]
+        resolvers = [self.resolve(client, self.folder / service, service=service) for client, service, _ in cases]
+        for resolver, (client, service, expected) in zip(resolvers, cases):
+            with self.subTest(service, reaches_a_member=client is near):
+                self.assertEqual(first_pick(client, resolver), expected)
+                self.assertTrue(client.call("is_stale", handle=resolver)["stale"])
 
 
 class Permissions(Cached):

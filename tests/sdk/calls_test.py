@@ -1,8 +1,10 @@
 """Calls by name through each SDK's HTTP transport."""
 import collections
 import concurrent.futures
+import socket
 import subprocess
 import threading
+import time
 
 from scenario import Scenario, until
 from web_instance import WebInstance
@@ -94,6 +96,48 @@ class Policy(Calls):
             self.call("drop")
         # Some HTTP libraries repeat a GET themselves, once for each idle connection that breaks.
         self.assertIn(len(self.received("drop")), range(150 + 50, 150 + 50 + 30 + 10))
+
+
+class SteadyTraffic(Calls):
+    """Calls arrive at a fixed rate, and do not wait for earlier calls. One of four instances is broken and stays registered."""
+
+    count, interval_seconds, timeout_ms = 800, 0.01, 3000
+    # A stalled machine would otherwise turn the traffic into a burst, of which every instance gets its share. The limit hides no
+    # failure: if the broken instance collects this many calls, more than 1% fail.
+    max_open_calls = 12
+
+    def setUp(self):
+        super().setUp()
+        for name in "abc":
+            self.serve(name)
+
+    def assert_few_calls_fail(self):
+        calls, open_calls = [], []
+        for _ in range(self.count):
+            time.sleep(self.interval_seconds)
+            self.client.wait(lambda: sum(map(self.client.is_pending, open_calls)) < self.max_open_calls, "a call completes")
+            # A POST is not repeated after a timeout, which would hide the failure.
+            calls.append(self.client.send("call", handle=self.caller, url=f"http://{self.name}.service.holdfast/", method="POST",
+                                          body="once", timeout_ms=self.timeout_ms))
+            open_calls = [*filter(self.client.is_pending, open_calls), calls[-1]]
+        counts = collections.Counter(response["body"] if response["status"] == 200 else "failed"
+                                     for response in map(self.client.result, calls))
+        print(f"{self.count} calls: {dict(sorted(counts.items()))}")
+        self.assertLess(counts["failed"], self.count / 100)
+        self.assertGreater(min(counts[name] for name in "abc"), self.count / 5)
+
+    def test_few_calls_fail_while_an_instance_hangs(self):
+        hung = self.serve("hung")
+        hung.behavior = "hang"
+        self.assert_few_calls_fail()
+        self.assertTrue(hung.requests)
+
+    def test_few_calls_fail_while_connecting_hangs(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=0))
+        self.enterContext(socket.create_connection(listener.getsockname()))  # Linux ignores handshakes while the backlog is full.
+        self.assertRaises(TimeoutError, socket.create_connection, listener.getsockname(), 0.1)
+        self.cluster.register(self.name, "hung", port=listener.getsockname()[1])
+        self.assert_few_calls_fail()
 
 
 class Certificates(Calls):
