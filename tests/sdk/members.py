@@ -110,12 +110,13 @@ class Members(WithUsers):
         """Ends all faults, and waits until every member serves reads."""
         for proxy in self.all_proxies():
             proxy.heal()
-        while self.faulty:
-            name = self.faulty.pop()
+        healed, self.faulty = self.faulty, set()
+        for name in healed:
             if self.servers[name].poll() is None:
                 self.kill(name, signal.SIGCONT)
             else:
                 self.start(name)
+        for name in healed:  # A read needs a quorum, so all members must run first.
             self.call("cluster/revision", members=[name])
 
     def restore(self, backup, *options, lock_pause="0"):
