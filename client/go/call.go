@@ -39,6 +39,7 @@ type request struct {
 	last        atomic.Pointer[failure] // of the most informative attempt
 	route       atomic.Pointer[route]   // of the last attempt
 	isLate      atomic.Bool             // the keeper has already counted the renewal as a failure
+	responder   *route                  // the last route that delivered an error response
 	stamp       *stamp
 	token       string // of the last attempt
 	refreshes   int    // of the token
@@ -218,6 +219,9 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 		if err := readJSON(body, r.result); err != nil {
 			f = fail(ambiguous, "incomplete response from %s: %v", used, err)
 		}
+	}
+	if f != nil && f.status != 0 {
+		r.responder = used
 	}
 	if f != nil && r.isLate.Load() {
 		return f

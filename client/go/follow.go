@@ -65,7 +65,7 @@ func (c *Client) follow(ctx context.Context, prefix string, validate validator,
 	if err != nil {
 		return nil, err
 	}
-	w := &watch{age: &f.freshness, broken: f.freshness.markBroken, established: true}
+	w := &watch{age: &f.freshness, broken: f.freshness.markBroken, established: true, isDeferred: true}
 	// After a start from the cache file, the deadline of ctx may have passed.
 	err = f.subscription.start(context.Background(), c, w, func(ctx context.Context) error {
 		f.subscription.setReady()
@@ -103,6 +103,7 @@ func (f *Settings) readFirst(ctx context.Context, c *Client, prefix string) (pos
 	if f.cache != nil && c.outages.hasFallenBack() && f.loadCache() == nil {
 		return position{}, nil
 	}
+	defer c.watches.holdDeferred()()
 	at, err := f.reread(ctx, c, prefix)
 	if err == nil {
 		if f.validateLatest(); f.rejection == nil {

@@ -421,7 +421,8 @@ func (m *members) nextLookup() <-chan struct{} {
 
 // discover follows the cluster's list of members until ctx ends.
 func (c *Client) discover(ctx context.Context) {
-	w := &watch{kind: "cluster", options: func() object { return object{} }, anonymous: true, established: true}
+	w := &watch{kind: "cluster", options: func() object { return object{} }, anonymous: true, established: true,
+		isDeferred: true}
 	w.handle = func(e *event) error {
 		c.members.update(e.Endpoints)
 		return nil

@@ -10,6 +10,13 @@ import (
 // shares a few streams.
 const batchDelay = 25 * time.Millisecond
 
+// A deferred watch waits until the client has started nothing for startQuietTime, but for at most maxDeferral.
+// The watches of a starting program then share one stream.
+const (
+	startQuietTime = 100 * time.Millisecond
+	maxDeferral    = time.Second
+)
+
 const (
 	maxPinnedStreams     = 32
 	lastingPinnedStreams = 3 // may outlast a shortage, in addition to one per maxStreamWatches
@@ -34,6 +41,7 @@ type watch struct {
 	token       string        // of the last opening
 	responder   *route        // the last route that delivered a response
 	established bool          // a member has accepted the watch, so the application is not waiting for it
+	isDeferred  bool          // the next addition may wait for other watches, because the application has its data
 	isStarting  bool          // a cache file awaits the first list, so rejected credentials end the watch
 	wasEnded    bool          // a member has ended the watch, and has not accepted it since
 	healthy     bool          // the watch has lasted for healthyAfter since it was added
@@ -58,6 +66,11 @@ type multiplexer struct {
 	rebalanceAt   time.Time
 	sharedRetryAt time.Time // of the watches that have failed individually
 	detour        int       // new streams skip this many endpoints, because members had no capacity for a watch
+
+	// The deferral of the pending watches, also guarded by mu.
+	deferredUntil time.Time // zero if a pending watch is not deferred
+	quietAt       time.Time
+	holds         int // counts the first reads and registrations in progress
 
 	// The result of the last failed stream, also guarded by mu.
 	pace              backoff
@@ -135,6 +148,32 @@ func (m *multiplexer) leaveIfOpening(w *watch) {
 	}
 }
 
+// holdDeferred keeps the deferred watches waiting during a step of a program's start, until release is called.
+// A slow member would otherwise receive more streams than a fast member.
+func (m *multiplexer) holdDeferred() (release func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.holds++
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.holds, m.quietAt = m.holds-1, time.Now().Add(startQuietTime)
+		signal(m.wake)
+	}
+}
+
+func (m *multiplexer) countHolds() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.holds
+}
+
+func (m *multiplexer) setLastFailure(w *watch, f *failure) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	w.last = f
+}
+
 func (m *multiplexer) lastFailure(w *watch) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -164,7 +203,12 @@ func (m *multiplexer) run(ctx context.Context) {
 // The remaining methods require m.mu.
 
 func (m *multiplexer) enqueue(w *watch) {
-	w.stream, m.pending[w] = nil, struct{}{}
+	if now := time.Now(); !w.isDeferred {
+		m.deferredUntil = time.Time{}
+	} else if m.quietAt = now.Add(startQuietTime); len(m.pending) == 0 {
+		m.deferredUntil = now.Add(maxDeferral)
+	}
+	w.stream, w.isDeferred, m.pending[w] = nil, false, struct{}{}
 	m.isAwaited = m.isAwaited || !w.established
 }
 
@@ -232,6 +276,11 @@ func (m *multiplexer) openingDelay(now time.Time) time.Duration {
 	if m.isAwaited {
 		delay = shorter(delay, maxCallPause-now.Sub(m.failedAt))
 	}
+	deferral := m.deferredUntil.Sub(now)
+	if m.holds == 0 {
+		deferral = shorter(deferral, m.quietAt.Sub(now))
+	}
+	delay = longer(delay, deferral)
 	var opening time.Duration
 	for _, s := range m.streams {
 		if len(s.incomplete) > 0 {

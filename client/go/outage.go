@@ -25,6 +25,7 @@ type outageLog struct {
 	mu              sync.Mutex
 	failing, logged bool
 	fellBack        bool          // a start has stopped waiting for this outage
+	wasCutOff       bool          // a start has found no member that responds during this outage
 	start           instant       // of the consecutive failures
 	succeeded       time.Time     // the last call of end
 	recovered       chan struct{} // closed and replaced when the failures end
@@ -54,7 +55,7 @@ func (o *outageLog) end() {
 		close(o.recovered)
 		o.recovered = make(chan struct{})
 	}
-	o.failing, o.logged, o.fellBack, o.succeeded = false, false, false, time.Now()
+	o.failing, o.logged, o.fellBack, o.wasCutOff, o.succeeded = false, false, false, false, time.Now()
 }
 
 // fallBack records that a start has used its cache file, or continues in the background. Later starts do not
@@ -69,6 +70,19 @@ func (o *outageLog) hasFallenBack() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.fellBack
+}
+
+// cutOff records that no member has sent a stale list. Later resolvers use their cached instances immediately.
+func (o *outageLog) cutOff() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.wasCutOff = true
+}
+
+func (o *outageLog) isCutOff() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.wasCutOff
 }
 
 // streamBuffered logs only the fourth stream in a row, because a load balancer can send several streams to a hung

@@ -31,6 +31,7 @@ type rotation struct {
 	near       string
 	targets    []*target // in order of ID
 	candidates []*target // have a weight, unless no target has one
+	remaining  []*target // the buffer of pick
 	started    bool
 	debt       int // the number of requests that would refill the retry budget
 }
@@ -39,12 +40,15 @@ type target struct {
 	Backend
 	credit        float64 // starts as a random fraction, which orders the instances of equal weight
 	failures      int     // in a row
+	openCalls     int     // attempts that have neither received a response header nor failed
+	isOnTrial     bool    // no call has succeeded since the last exclusion started
 	exclusion     time.Duration
 	excludedUntil time.Time
 }
 
 func (t *target) hasAddressOf(i Instance) bool  { return t.Address == i.Address && t.Port == i.Port }
 func (t *target) isExcluded(now time.Time) bool { return now.Before(t.excludedUntil) }
+func (t *target) weight() float64               { return math.Max(float64(t.Weight), 1) }
 
 func (r *rotation) replace(backends []Backend) {
 	old := make(map[string]*target, len(r.targets))
@@ -57,7 +61,9 @@ func (r *rotation) replace(backends []Backend) {
 		if t == nil || !t.hasAddressOf(backend.Instance) {
 			t = &target{credit: random() / 2}
 		}
-		backend.Proximity = proximity(r.near, backend.Zone)
+		if r.near != "" { // The instances of a Balancer already have their proximity.
+			backend.Proximity = proximity(r.near, backend.Zone)
+		}
 		if t.Backend, r.targets[i] = backend, t; t.Weight > 0 {
 			r.candidates = append(r.candidates, t)
 		}
@@ -81,7 +87,7 @@ func proximity(near, zone string) (length int) {
 // rank orders the candidates. Being untried outweighs not being excluded, which outweighs the zone.
 func (t *target) rank(now time.Time, tried []string) int64 {
 	rank := int64(t.Proximity)
-	if !t.isExcluded(now) {
+	if !t.isExcluded(now) && !(t.isOnTrial && t.openCalls > 0) {
 		rank |= 1 << 32
 	}
 	for _, id := range tried {
@@ -93,32 +99,62 @@ func (t *target) rank(now time.Time, tried []string) int64 {
 }
 
 // pick chooses among the candidates with the highest rank. It returns nil only if the rotation is empty.
-func (r *rotation) pick(now time.Time, tried []string) (best *target) {
-	var highest int64
+func (r *rotation) pick(now time.Time, tried []string) *target {
+	remaining, highest := r.remaining[:0], int64(0)
 	for _, t := range r.candidates {
 		if rank := t.rank(now, tried); rank > highest {
-			highest = rank
+			remaining, highest = append(remaining[:0], t), rank
+		} else if rank == highest {
+			remaining = append(remaining, t)
 		}
 	}
+	if r.remaining = remaining; len(remaining) == 0 {
+		return nil
+	}
+	return substituteIfBusy(r.rotate(remaining), remaining)
+}
+
+// rotate returns the instance that has the next turn.
+func (r *rotation) rotate(remaining []*target) (best *target) {
 	total := 0.0
-	for _, t := range r.candidates {
-		if t.rank(now, tried) != highest {
-			continue
-		}
-		weight := math.Max(float64(t.Weight), 1)
-		total += weight
-		t.credit += weight
+	for _, t := range remaining {
+		total += t.weight()
+		t.credit += t.weight()
 		// The first pick is random in proportion to the weights, for processes that make only one call.
-		if best == nil || r.started && t.credit > best.credit || !r.started && random()*total < weight {
+		if best == nil || r.started && t.credit > best.credit || !r.started && random()*total < t.weight() {
 			best = t
 		}
 	}
-	if best != nil {
-		if best.credit -= total; !r.started { // The highest fraction makes the instance first in every round.
-			best.credit, r.started = math.Floor(best.credit)+0.75, true
-		}
+	if best.credit -= total; !r.started { // The highest fraction makes the instance first in every round.
+		best.credit, r.started = math.Floor(best.credit)+0.75, true
 	}
 	return best
+}
+
+// substituteIfBusy replaces an instance that has at least its share of the open calls. An instance that has just
+// failed is no substitute, because failing quickly would otherwise attract calls.
+func substituteIfBusy(next *target, remaining []*target) *target {
+	if next.openCalls == 0 {
+		return next
+	}
+	calls, weights := 1.0, 0.0
+	for _, t := range remaining {
+		calls, weights = calls+float64(t.openCalls), weights+t.weight()
+	}
+	isBusy := func(t *target) bool { return float64(t.openCalls)*weights >= calls*t.weight() }
+	if !isBusy(next) {
+		return next
+	}
+	total := 0.0
+	for _, t := range remaining {
+		if isBusy(t) || t.failures > 0 || t.isOnTrial {
+			continue
+		}
+		if total += t.weight(); random()*total < t.weight() {
+			next = t
+		}
+	}
+	return next
 }
 
 // record ignores the outcome of an instance that has moved since it was picked.
@@ -127,12 +163,13 @@ func (r *rotation) record(called Instance, outcome callOutcome, now time.Time) {
 		switch {
 		case t.ID != called.ID, called.Address != "" && !t.hasAddressOf(called):
 		case outcome == callSucceeded:
-			t.failures = 0
+			t.failures, t.isOnTrial = 0, false
 		case t.isExcluded(now):
 		case outcome == callUnreachable:
 			t.exclude(now)
 		case outcome == callFailed:
-			if t.failures++; t.failures >= maxFailures && 2*(r.countExcluded(now)+1) <= len(r.candidates) {
+			t.failures++
+			if (t.isOnTrial || t.failures >= maxFailures) && 2*(r.countExcluded(now)+1) <= len(r.candidates) {
 				t.exclude(now)
 			}
 		}
@@ -143,7 +180,7 @@ func (t *target) exclude(now time.Time) {
 	if t.exclusion = shorter(2*t.exclusion, maxExclusion); now.Sub(t.excludedUntil) > probation {
 		t.exclusion = minExclusion
 	}
-	t.excludedUntil = now.Add(t.exclusion)
+	t.excludedUntil, t.isOnTrial = now.Add(t.exclusion), true
 }
 
 func (r *rotation) countExcluded(now time.Time) (count int) {

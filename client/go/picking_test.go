@@ -33,6 +33,8 @@ func TestTheFailureOfAnOldAddressIsIgnored(t *testing.T) {
 type routingStep struct {
 	List            []json.RawMessage
 	Record, ID      string
+	Open, Close     string
+	Shares          map[string][2]int
 	Picks, Tried    []string
 	Times, Requests int
 	Within          int
@@ -53,12 +55,32 @@ func TestTheSharedRoutingCases(t *testing.T) {
 		t.Fatalf("cannot read the cases: %v", err)
 	}
 	for _, c := range cases {
-		r, now := rotation{near: c.Near}, time.Now()
+		r, now, opened := rotation{near: c.Near}, time.Now(), map[string][]*target{}
 		for i, step := range c.Steps {
 			now = now.Add(time.Duration(step.AdvanceMs) * time.Millisecond)
+			step.applyCalls(&r, now, opened)
 			if err := step.run(&r, now); err != nil {
 				t.Errorf("%s, step %d: %v", c.Name, i+1, err)
 			}
+		}
+	}
+}
+
+func (s routingStep) applyCalls(r *rotation, now time.Time, opened map[string][]*target) {
+	for i := 0; i < s.Times; i++ {
+		for _, t := range r.targets {
+			if t.ID == s.Open {
+				t.openCalls++
+				opened[t.ID] = append(opened[t.ID], t)
+			}
+		}
+		if s.Close != "" {
+			opened[s.Close][0].openCalls--
+			opened[s.Close] = opened[s.Close][1:]
+		}
+		if s.Record != "" {
+			outcomes := map[string]callOutcome{"success": callSucceeded, "failure": callFailed, "unreachable": callUnreachable}
+			r.record(Instance{ID: s.ID}, outcomes[s.Record], now)
 		}
 	}
 }
@@ -74,9 +96,14 @@ func (s routingStep) run(r *rotation, now time.Time) error {
 		}
 		r.replace(list)
 	}
-	outcomes := map[string]callOutcome{"success": callSucceeded, "failure": callFailed, "unreachable": callUnreachable}
-	for i := 0; i < s.Times; i++ {
-		r.record(Instance{ID: s.ID}, outcomes[s.Record], now)
+	counts := map[string]int{}
+	for i := 0; i < 3000 && s.Shares != nil; i++ {
+		counts[r.pick(now, nil).ID]++
+	}
+	for id, limits := range s.Shares {
+		if counts[id] < limits[0] || counts[id] > limits[1] {
+			return fmt.Errorf("picked %v, want %v", counts, s.Shares)
+		}
 	}
 	for i := 0; i < s.Requests; i++ {
 		r.countRequest()

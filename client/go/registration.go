@@ -117,6 +117,7 @@ func (r *Registration) start(ctx context.Context, outlastsOutages bool) error {
 		r.err = reject(ErrUnavailable, "the instance will be registered when the cluster is available")
 		return nil
 	}
+	defer r.client.watches.holdDeferred()()
 	err := r.register(ctx, r.latest)
 	if outlastsOutages && isOutage(err) && ctx.Err() != context.Canceled {
 		r.client.outages.fallBack()

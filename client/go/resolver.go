@@ -6,7 +6,6 @@ import (
 	"log"
 	"reflect"
 	"sort"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -36,9 +35,8 @@ type Resolver struct {
 	isCurrent    atomic.Bool
 	changed      broadcast
 
-	mu          sync.Mutex
-	rotation    rotation
-	isLastKnown bool
+	balancer    Balancer
+	isLastKnown bool // guarded by balancer.mu
 }
 
 // Resolver opens a resolver for the instances of a service that have all the given tags. The context limits
@@ -48,8 +46,8 @@ func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (
 	return c.ResolverWith(ctx, service, ResolverOptions{Tags: tags})
 }
 
-// ResolverWith is like Resolver, but accepts options. Without a quorum, the resolver prefers the cache file to
-// the stale list of a member, unless the file has no instances.
+// ResolverWith is like Resolver, but accepts options. Without a quorum, the resolver prefers the stale list of
+// a member to cached instances only if that list is newer, is not empty and comes from the same cluster.
 func (c *Client) ResolverWith(ctx context.Context, service string, options ResolverOptions) (*Resolver, error) {
 	tags := append([]string(nil), options.Tags...)
 	sort.Strings(tags)
@@ -58,7 +56,7 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 		return nil, err
 	}
 	r := &Resolver{service: service, log: c.log, freshness: freshness{now: c.keeper.now},
-		rotation: rotation{near: options.Near}}
+		balancer: Balancer{rotation: rotation{near: options.Near}}}
 	w := &serviceWatch{client: c, resolver: r, cache: cache, view: serviceView{tags: tags}}
 	w.watch = watch{kind: "service", options: w.request, handle: w.handle, age: &r.freshness, isStarting: cache != nil,
 		broken: func() { r.isCurrent.Store(false) }}
@@ -88,9 +86,9 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 }
 
 func (r *Resolver) replace(backends []Backend, isLastKnown bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rotation.replace(backends)
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
+	r.balancer.rotation.replace(backends)
 	r.isLastKnown = isLastKnown
 	r.changed.notify()
 }
@@ -99,9 +97,9 @@ func (r *Resolver) replace(backends []Backend, isLastKnown bool) {
 func (r *Resolver) logLastKnown() {
 	wasLastKnown := false
 	r.changed.listen(r.subscription.done, func() {
-		r.mu.Lock()
-		isLastKnown, count := r.isLastKnown, len(r.rotation.targets)
-		r.mu.Unlock()
+		r.balancer.mu.Lock()
+		isLastKnown, count := r.isLastKnown, len(r.balancer.rotation.targets)
+		r.balancer.mu.Unlock()
 		if isLastKnown && !wasLastKnown {
 			r.log.Printf("holdfast: all leases of service %q have expired; using the last known instances (%d)",
 				r.service, count)
@@ -115,49 +113,44 @@ func (r *Resolver) logLastKnown() {
 // Pick returns an instance by weighted round robin from a random start, or fails with ErrServiceNotFound. An
 // instance with weight 0 is used only if all instances have weight 0. Do not modify the instance's slices
 // and maps.
-func (r *Resolver) Pick() (Instance, error) { return r.pick(nil) }
-
-func (r *Resolver) pick(tried []string) (Instance, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if picked := r.rotation.pick(time.Now(), tried); picked != nil {
+func (r *Resolver) Pick() (Instance, error) {
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
+	if picked := r.balancer.rotation.pick(time.Now(), nil); picked != nil {
 		return picked.Instance, nil
 	}
-	return Instance{}, reject(ErrServiceNotFound,
-		"service %q has no instance that can receive traffic", r.service)
+	return Instance{}, r.noInstance()
 }
 
-func (r *Resolver) record(instance Instance, outcome callOutcome) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rotation.record(instance, outcome, time.Now())
+func (r *Resolver) noInstance() error {
+	return reject(ErrServiceNotFound, "service %q has no instance that can receive traffic", r.service)
 }
 
 func (r *Resolver) countRequest() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rotation.countRequest()
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
+	r.balancer.rotation.countRequest()
 }
 
 func (r *Resolver) takeRetry() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.rotation.takeRetry()
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
+	return r.balancer.rotation.takeRetry()
 }
 
 // ReportFailure excludes an instance from Pick for 5 s, unless all instances are excluded. The time doubles
 // up to 80 s while the instance keeps failing. Call ReportFailure after a connection error or a timeout.
-func (r *Resolver) ReportFailure(instance Instance) { r.record(instance, callUnreachable) }
+func (r *Resolver) ReportFailure(instance Instance) { r.balancer.record(instance, callUnreachable) }
 
 // Failed is an alias of ReportFailure.
 func (r *Resolver) Failed(instance Instance) { r.ReportFailure(instance) }
 
 // Instances returns the instances that receive traffic, in order of ID.
 func (r *Resolver) Instances() []Instance {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	instances := make([]Instance, len(r.rotation.targets))
-	for i, t := range r.rotation.targets {
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
+	instances := make([]Instance, len(r.balancer.rotation.targets))
+	for i, t := range r.balancer.rotation.targets {
 		instances[i] = t.Instance
 	}
 	return instances
@@ -173,10 +166,10 @@ func (r *Resolver) OnChange(notify func([]Instance)) { listenToList(r, r.Instanc
 func (r *Resolver) OnBackends(notify func([]Backend)) { listenToList(r, r.backends, notify) }
 
 func (r *Resolver) backends() []Backend {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	backends := make([]Backend, len(r.rotation.targets))
-	for i, t := range r.rotation.targets {
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
+	backends := make([]Backend, len(r.balancer.rotation.targets))
+	for i, t := range r.balancer.rotation.targets {
 		backends[i] = t.Backend
 	}
 	return backends
@@ -194,8 +187,8 @@ func listenToList[T any](r *Resolver, read func() []T, notify func([]T)) {
 
 // LastKnown reports whether the resolver uses the last known instances, because all leases have expired.
 func (r *Resolver) LastKnown() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.balancer.mu.Lock()
+	defer r.balancer.mu.Unlock()
 	return r.isLastKnown
 }
 

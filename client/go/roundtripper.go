@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,9 @@ type TransportOptions struct {
 	// RequireServiceName accepts only a certificate for NAME.service.holdfast. A certificate for the address
 	// cannot reveal that another service has taken over the address.
 	RequireServiceName bool
+	// ResolverOptions returns the tags and the cache file of a service. It is optional, and is called when the
+	// transport opens the service's resolver. An empty Near in the result selects the transport's zone.
+	ResolverOptions func(service string) ResolverOptions
 }
 
 // A Transport is an http.RoundTripper that calls services by name. It sends a request for the host
@@ -37,12 +41,20 @@ type TransportOptions struct {
 // ServerName or InsecureSkipVerify. Any other base verifies certificates in its own way, so put middleware
 // around the Transport instead of below it.
 type Transport struct {
-	client  *Client
-	base    http.RoundTripper
-	options TransportOptions
+	client    *Client
+	base      http.RoundTripper
+	options   TransportOptions
+	closeBase context.CancelFunc // nil if the base belongs to the application
 
 	mu       sync.Mutex
-	services map[string]*calledService
+	services map[string]*calledService // nil after Close
+	openings map[string]*opening
+}
+
+// An opening lets the concurrent first requests for a service share one resolver, and thus one read.
+type opening struct {
+	done chan struct{}
+	err  error // constant once done is closed; nil if the other requests should try again
 }
 
 // A calledService is the state of a Transport for one service.
@@ -53,13 +65,15 @@ type calledService struct {
 }
 
 // Transport returns a transport that sends requests through base. If base is nil, the transport uses its own
-// connections and ignores proxy variables. Client.Close stops the resolvers and closes the idle connections.
+// connections and ignores proxy variables. Create one transport and share it.
 func (c *Client) Transport(base http.RoundTripper) *Transport {
 	return c.TransportWith(base, TransportOptions{})
 }
 
 // TransportWith is like Transport, but accepts options.
 func (c *Client) TransportWith(base http.RoundTripper, options TransportOptions) *Transport {
+	t := &Transport{client: c, base: base, options: options, services: map[string]*calledService{},
+		openings: map[string]*opening{}}
 	if base == nil {
 		own := &http.Transport{
 			DialContext:         (&net.Dialer{Timeout: 2 * connectTimeout}).DialContext,
@@ -69,19 +83,38 @@ func (c *Client) TransportWith(base http.RoundTripper, options TransportOptions)
 			TLSHandshakeTimeout: 10 * time.Second,
 		}
 		if ctx, leave, err := c.enter(context.Background()); err == nil {
+			ctx, t.closeBase = context.WithCancel(ctx)
 			go func() {
 				defer leave()
 				<-ctx.Done()
 				own.CloseIdleConnections()
 			}()
 		}
-		base = own
+		t.base = own
 	}
-	return &Transport{client: c, base: base, options: options, services: map[string]*calledService{}}
+	// No goroutine may refer to t, or the finalizer would never run.
+	runtime.SetFinalizer(t, func(t *Transport) { go t.Close() })
+	return t
+}
+
+// Close stops the resolvers and closes the transport's own connections once they are idle. Later requests for
+// services fail with ErrClosed. Client.Close and the garbage collection of the transport free the same resources.
+func (t *Transport) Close() {
+	t.mu.Lock()
+	services := t.services
+	t.services = nil
+	t.mu.Unlock()
+	for _, service := range services {
+		service.Close()
+	}
+	if t.closeBase != nil {
+		t.closeBase()
+	}
 }
 
 // RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
+	defer runtime.KeepAlive(t)
 	host := strings.TrimSuffix(request.URL.Hostname(), ".")
 	end := len(host) - len(serviceSuffix)
 	if end < 0 || !strings.EqualFold(host[end:], serviceSuffix) {
@@ -102,7 +135,7 @@ func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
 			break
 		}
 		response, failed := a.send(body)
-		tried = append(tried, a.instance.ID)
+		tried = append(tried, a.call.Instance.ID)
 		if failed == nil || len(tried) == maxServiceAttempts || !a.mayRepeat() {
 			a.body.release()
 			return response, failed
@@ -120,31 +153,77 @@ func (t *Transport) route(a *callAttempt, service *calledService, tried []string
 	if err = abandonment(a.request); err != nil { // No instance is at fault.
 		return err
 	}
-	if a.instance, err = service.pick(tried); err == nil && a.request.URL.Scheme == "https" {
-		a.base, err = service.pools.get(t, service.Resolver, a.instance.Address)
+	if a.call = service.balancer.open(tried); a.call == nil {
+		return service.noInstance()
+	}
+	if a.request.URL.Scheme == "https" {
+		if a.base, err = service.pools.get(t, service.Resolver, a.call.Instance.Address); err != nil {
+			a.call.Close()
+		}
 	}
 	return err
 }
 
-// service opens a resolver on the first request for a service, and evicts the least recently used resolver.
+var errTransportClosed = reject(ErrClosed, "the transport or its client is closed")
+
+// service opens a resolver on the first request for a service.
 func (t *Transport) service(ctx context.Context, name string) (*calledService, error) {
-	t.mu.Lock()
-	known := t.services[name]
-	if known != nil && !isDone(known.subscription.done) {
-		known.used = time.Now()
+	for {
+		t.mu.Lock()
+		known, o := t.services[name], t.openings[name]
+		switch {
+		case t.services == nil, known != nil && isDone(known.subscription.done):
+			t.mu.Unlock()
+			return nil, errTransportClosed
+		case known != nil:
+			known.used = time.Now()
+			t.mu.Unlock()
+			return known, nil
+		case o == nil:
+			o = &opening{done: make(chan struct{})}
+			t.openings[name] = o
+			t.mu.Unlock()
+			return t.open(ctx, name, o)
+		}
 		t.mu.Unlock()
-		return known, nil
+		select {
+		case <-o.done:
+			if o.err != nil {
+				return nil, o.err
+			}
+		case <-ctx.Done():
+			return nil, interrupted(ctx, "opening a resolver")
+		}
 	}
-	t.mu.Unlock()
-	resolver, err := t.client.ResolverWith(ctx, name, ResolverOptions{Near: t.options.Near})
+}
+
+// open completes the opening, and evicts the least recently used resolver.
+func (t *Transport) open(ctx context.Context, name string, o *opening) (*calledService, error) {
+	defer func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.openings, name)
+		close(o.done)
+	}()
+	var options ResolverOptions
+	if t.options.ResolverOptions != nil {
+		options = t.options.ResolverOptions(name)
+	}
+	if options.Near == "" {
+		options.Near = t.options.Near
+	}
+	resolver, err := t.client.ResolverWith(ctx, name, options)
 	if err != nil {
+		if !hasEnded(ctx) { // The deadline of one request must not fail the other requests.
+			o.err = err
+		}
 		return nil, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if known = t.services[name]; known != nil { // A concurrent request was faster.
+	if t.services == nil {
 		resolver.Close()
-		return known, nil
+		return nil, errTransportClosed
 	}
 	opened := &calledService{Resolver: resolver, used: time.Now()}
 	if t.services[name] = opened; len(t.services) > maxServices {

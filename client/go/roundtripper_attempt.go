@@ -16,7 +16,7 @@ import (
 type callAttempt struct {
 	request  *http.Request
 	resolver *Resolver
-	instance Instance
+	call     *BalancedCall
 	base     http.RoundTripper
 	body     *sentBody // nil if the request has no body
 
@@ -27,6 +27,7 @@ type callAttempt struct {
 }
 
 func (a *callAttempt) send(body io.ReadCloser) (*http.Response, error) {
+	defer a.call.Close() // after the outcome, so that an instance that fails its trial receives no second call
 	routed := a.request.Clone(httptrace.WithClientTrace(a.request.Context(), &httptrace.ClientTrace{
 		GetConn:           func(string) { a.accepted.Store(true) },
 		DNSStart:          func(httptrace.DNSStartInfo) { a.dialed.Store(true) },
@@ -34,7 +35,7 @@ func (a *callAttempt) send(body io.ReadCloser) (*http.Response, error) {
 		TLSHandshakeStart: func() { a.startedTLS.Store(true) },
 		GotConn:           func(httptrace.GotConnInfo) { a.connected.Store(true) },
 	}))
-	if routed.URL.Host, routed.Body = a.instance.HostPort(), body; body != nil && body != http.NoBody {
+	if routed.URL.Host, routed.Body = a.call.Instance.HostPort(), body; body != nil && body != http.NoBody {
 		a.body = &sentBody{ReadCloser: body, length: routed.ContentLength}
 		routed.Body = a.body
 	}
@@ -49,20 +50,24 @@ func (a *callAttempt) send(body io.ReadCloser) (*http.Response, error) {
 	response, err := a.base.RoundTrip(routed)
 	if err != nil {
 		a.outcome = a.classify(err)
-		a.resolver.record(a.instance, a.outcome)
+		a.record(a.outcome)
 		return nil, err
 	}
 	response.Request = a.request
 	_, isUpgraded := response.Body.(io.Writer) // The body of such a connection must remain an io.Writer.
 	switch {
 	case response.StatusCode >= 500:
-		a.resolver.record(a.instance, callFailed)
+		a.record(callFailed)
 	case isUpgraded, response.Body == nil, response.Body == http.NoBody:
-		a.resolver.record(a.instance, callSucceeded)
+		a.record(callSucceeded)
 	default:
 		response.Body = &receivedBody{ReadCloser: response.Body, attempt: a}
 	}
 	return response, nil
+}
+
+func (a *callAttempt) record(outcome callOutcome) {
+	a.resolver.balancer.record(a.call.Instance, outcome)
 }
 
 func (a *callAttempt) classify(err error) callOutcome {
@@ -218,6 +223,6 @@ func (b *receivedBody) Close() error {
 
 func (b *receivedBody) record(outcome callOutcome) {
 	if !b.recorded.Swap(true) {
-		b.attempt.resolver.record(b.attempt.instance, outcome)
+		b.attempt.record(outcome)
 	}
 }

@@ -6,9 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"path/filepath"
+	"runtime"
+	"runtime/pprof"
 	"sort"
 	"strconv"
 	"strings"
@@ -218,4 +222,82 @@ func TestAResolverReturnsAllPropertiesAndFiltersByTag(t *testing.T) {
 	register(client, "web", "untagged", "http://127.0.0.1:1")
 	wantEqual(t, must(client.Resolver(background, "web", "blue")).Instances(), []holdfast.Instance{instance})
 	wantEqual(t, instance.HostPort(), "[::1]:80")
+}
+
+func TestAnInstanceWhoseConnectionHangsReceivesOneCall(t *testing.T) {
+	client := connect(t, at(holdfasttest.Start(t).Endpoint))
+	register(client, "web", "hung", "http://127.0.0.1:1")
+	register(client, "web", "healthy", echo(t, "healthy"))
+	ended, end := context.WithCancel(background)
+	defer end()
+	results := make(chan string, 100)
+	base := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == "127.0.0.1:1" {
+			results <- "hung"
+			<-ended.Done()
+			return nil, ended.Err()
+		}
+		return (&net.Dialer{}).DialContext(ctx, network, address)
+	}}
+	caller, counts := http.Client{Transport: client.Transport(base)}, map[string]int{}
+	request := must(http.NewRequestWithContext(ended, http.MethodGet, "http://web.service.holdfast/", nil))
+	for i := 0; i < 40; i++ {
+		go func() {
+			if response, err := caller.Do(request); err == nil {
+				results <- strings.Fields(bodyOf(response, nil))[0]
+			}
+		}()
+		counts[receive(t, results)]++
+	}
+	wantEqual(t, counts, map[string]int{"hung": 1, "healthy": 39})
+}
+
+func TestConcurrentRequestsShareAResolverWithTagsAndACacheFile(t *testing.T) {
+	server, file := holdfasttest.Start(t), filepath.Join(t.TempDir(), "web")
+	client := connect(t, at(server.Endpoint))
+	register(client, "web", "untagged", echo(t, "untagged"))
+	port := must(strconv.Atoi(must(url.Parse(echo(t, "tagged"))).Port()))
+	instance := holdfast.Instance{ID: "tagged", Address: "127.0.0.1", Port: port, Tags: []string{"web-v2"}}
+	must(client.Register(background, "web", instance, holdfast.RegisterOptions{}))
+	var resolvers atomic.Int32
+	options := holdfast.TransportOptions{ResolverOptions: func(service string) holdfast.ResolverOptions {
+		resolvers.Add(1)
+		return holdfast.ResolverOptions{Tags: []string{service + "-v2"}, CacheFile: file}
+	}}
+	cutOff := connect(t, holdfast.Options{Endpoints: []string{serve(t, hang).URL}, Timeout: 4 * time.Second})
+	for _, client := range []*holdfast.Client{client, cutOff} {
+		transport, bodies := client.TransportWith(nil, options), make(chan string, 10)
+		caller := http.Client{Transport: transport}
+		for i := 0; i < cap(bodies); i++ {
+			go func() { bodies <- bodyOf(caller.Get("http://web.service.holdfast/")) }()
+		}
+		for i := 0; i < cap(bodies); i++ {
+			wantEqual(t, receive(t, bodies), "tagged web.service.holdfast/ ")
+		}
+		wantEqual(t, resolvers.Swap(0), 1)
+		transport.Close()
+		_, err := caller.Get("http://web.service.holdfast/")
+		wantError(t, err, holdfast.ErrClosed)
+	}
+}
+
+func TestADiscardedTransportLeavesNoGoroutines(t *testing.T) {
+	client := connect(t, at(holdfasttest.Start(t).Endpoint))
+	register(client, "web", "a", echo(t, "a"))
+	count := func() int { // Goroutines inherit the label of their creator.
+		var profile strings.Builder
+		must(0, pprof.Lookup("goroutine").WriteTo(&profile, 1))
+		return strings.Count(profile.String(), `"owner":"transport"`)
+	}
+	var transport *holdfast.Transport
+	pprof.Do(background, pprof.Labels("owner", "transport"), func(context.Context) {
+		transport = client.Transport(nil)
+		bodyOf((&http.Client{Transport: transport}).Get("http://web.service.holdfast/"))
+	})
+	wantEqual(t, count() > 0, true)
+	runtime.KeepAlive(transport)
+	eventually(t, "the goroutines have ended", func() bool {
+		runtime.GC()
+		return count() == 0
+	})
 }

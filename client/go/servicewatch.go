@@ -10,8 +10,10 @@ const (
 	// The cluster lists an instance as lost if its lease expired at most a minute before the last lease.
 	departureMemory = 2 * time.Minute
 	maxDepartures   = 10000
-	// How long members get to improve on a cache file without instances, during an outage that is already known.
+	// How long members get to improve on a cache file, during an outage that is already known.
 	briefMemberWait = 200 * time.Millisecond
+	// Each concurrent read needs a connection, so further resolvers start with their watches, which share streams.
+	maxFirstReads = 4
 )
 
 // A serviceWatch updates a resolver. It belongs to the multiplexer while its watch is added, and otherwise to
@@ -22,8 +24,9 @@ type serviceWatch struct {
 	watch    watch
 	view     serviceView
 
-	acceptsStale       bool // the stream needs no quorum, and finishes after one list
-	hasList, hasLeader bool // in the current attempt
+	rival              *cachedInstances // optional; a stale list must be newer than this file
+	acceptsStale       bool             // the stream needs no quorum, and finishes after one list
+	hasList, hasLeader bool             // in the current attempt
 
 	cache     *cache
 	cacheErr  error                           // why the resolver could not start from the file
@@ -32,9 +35,12 @@ type serviceWatch struct {
 
 // cachedInstances is the data in the cache file of a resolver.
 type cachedInstances struct {
-	ClusterID number     `json:"clusterId"`
+	ClusterID number     `json:"clusterId"` // 0 if the list comes from the first read, which names no cluster
+	Revision  number     `json:"revision"`  // 0 in the files of older versions
 	Instances []Instance `json:"instances"`
 }
+
+func (data *cachedInstances) isComparable() bool { return data.ClusterID != 0 && data.Revision != 0 }
 
 // run watches until an error occurs. If the resolver has no list after quorumWait, run takes a stale list
 // from the cache file or from any member.
@@ -51,10 +57,48 @@ func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error 
 			cancel()
 		}
 	}).Stop()
+	if !isDone(ready) && c.watches.countHolds() < maxFirstReads {
+		// The read has its own deadline, because a cancelled call would not leave a hung member.
+		if err := w.readFirst(ctx, quorumWait); isDenial(err) {
+			return err
+		} else if hasCode(err, ErrUnavailable) {
+			return w.runAfterStaleStart(ctx, quorumWait/2)
+		}
+	}
 	if err := c.runWatch(first, &w.watch); first.Err() == nil || ctx.Err() != nil || isDenial(err) {
 		return err
 	}
 	return w.runAfterStaleStart(ctx, quorumWait/2)
+}
+
+// readFirst starts the resolver with a call, so that its watch can wait for the other watches of a starting
+// program. It leaves an empty or a long list to the watch, because only the watch reports lost instances.
+func (w *serviceWatch) readFirst(ctx context.Context, limit time.Duration) error {
+	c := w.client
+	defer c.watches.holdDeferred()()
+	var list struct {
+		Instances []wireInstance
+		Revision  number
+		Page      struct{ Next string }
+	}
+	r := &request{method: "registry/resolve", result: &list, timeout: limit,
+		body: object{"service": w.resolver.service, "routable": true, "page": object{}}}
+	err := c.retry(ctx, r)
+	w.watch.responder = r.responder
+	if last := r.last.Load(); err != nil && last != nil {
+		c.watches.setLastFailure(&w.watch, last)
+	}
+	if err != nil || len(list.Instances) == 0 || list.Page.Next != "" {
+		return err
+	}
+	w.view.reset(0)
+	for _, instance := range list.Instances {
+		w.view.listed[instance.ID] = instance.backend()
+	}
+	w.view.revision, w.hasLeader = list.Revision, true
+	w.watch.established, w.watch.isDeferred = true, true
+	w.publish(w.view.inUse(nil, time.Now()))
+	return nil
 }
 
 func (w *serviceWatch) runAfterStaleStart(ctx context.Context, memberWait time.Duration) error {
@@ -67,26 +111,33 @@ func (w *serviceWatch) runAfterStaleStart(ctx context.Context, memberWait time.D
 	return w.client.runWatch(ctx, &w.watch)
 }
 
-// startStale prefers the cache file to a member's list. If the file has no instances, the members get
-// memberWait to send a list.
+// startStale starts from the cache file, unless a member sends a better list within memberWait. Any list is
+// better than a file without instances.
 func (w *serviceWatch) startStale(ctx context.Context, memberWait time.Duration) error {
-	instances, currentAt, ok := w.loadCache()
-	if !ok {
-		return w.readStale(ctx)
+	file, currentAt := w.loadCache()
+	if file == nil {
+		return w.readStale(ctx, nil)
 	}
-	if len(instances) == 0 {
+	outages, isEmpty := w.client.outages, len(file.Instances) == 0
+	if isEmpty || file.isComparable() && !outages.isCutOff() {
+		rival := file
+		if isEmpty {
+			rival = nil
+		}
 		limited, cancel := context.WithTimeout(ctx, memberWait)
 		defer cancel()
-		err := w.readStale(limited)
-		if isDone(w.resolver.subscription.ready) {
+		err := w.readStale(limited, rival)
+		switch {
+		case isDone(w.resolver.subscription.ready):
 			return nil
-		}
-		if limited.Err() == nil || ctx.Err() != nil || isDenial(err) {
+		case ctx.Err() != nil, isDenial(err), isEmpty && limited.Err() == nil:
 			return err
+		case limited.Err() != nil:
+			outages.cutOff()
 		}
 	}
-	w.client.outages.fallBack()
-	w.resolver.replace(instances, false)
+	outages.fallBack()
+	w.resolver.replace(w.view.restore(file), false)
 	w.resolver.freshness.confirmAt(currentAt)
 	w.resolver.subscription.setReady()
 	w.cache.logStart(currentAt)
@@ -94,21 +145,17 @@ func (w *serviceWatch) startStale(ctx context.Context, memberWait time.Duration)
 }
 
 // loadCache adds the cached instances to the view without publishing them, because the first list from a member
-// may report them as lost.
-func (w *serviceWatch) loadCache() (instances []Backend, currentAt instant, ok bool) {
+// may report them as lost. It returns nil without a usable file.
+func (w *serviceWatch) loadCache() (file *cachedInstances, currentAt instant) {
 	if w.cache == nil {
-		return nil, instant{}, false
+		return nil, instant{}
 	}
-	var data cachedInstances
-	if currentAt, w.cacheErr = w.cache.load(&data); w.cacheErr != nil {
-		return nil, instant{}, false
+	file = &cachedInstances{}
+	if currentAt, w.cacheErr = w.cache.load(file); w.cacheErr != nil {
+		return nil, instant{}
 	}
-	w.view.reset(data.ClusterID)
-	for _, instance := range data.Instances {
-		instances = append(instances, Backend{Instance: instance})
-		w.view.listed[instance.ID] = Backend{Instance: instance}
-	}
-	return instances, currentAt, true
+	w.view.restore(file)
+	return file, currentAt
 }
 
 // cacheContents is the cacheSource of the resolver.
@@ -122,9 +169,9 @@ func (w *serviceWatch) cacheContents() (any, instant) {
 
 // readStale uses its own stream, because the shared stream leaves a member without a leader. The other members
 // may be hung, so the stream returns to the last member that responded.
-func (w *serviceWatch) readStale(ctx context.Context) error {
-	w.acceptsStale = true
-	defer func() { w.acceptsStale = false }()
+func (w *serviceWatch) readStale(ctx context.Context, rival *cachedInstances) error {
+	w.acceptsStale, w.rival = true, rival
+	defer func() { w.acceptsStale, w.rival = false, nil }()
 	s := &stream{method: "streams/watch", handle: w.handle, leaderless: true, via: w.watch.responder}
 	s.body = func() object { return object{"watches": []object{{"id": "stale", "service": w.request()}}} }
 	return w.client.runStream(ctx, s)
@@ -145,33 +192,51 @@ func (w *serviceWatch) handle(e *event) error {
 		w.hasLeader = e.name == "leaderFound"
 	}
 	instances, complete := w.view.apply(e, time.Now())
-	if complete {
-		w.hasList, w.watch.isStarting = true, false
-		r.replace(instances, len(w.view.listed) == 0 && len(instances) > 0)
+	if !complete {
+		w.updateStaleness(e.name == "leaderFound")
+		return nil
 	}
-	isCurrent := w.hasList && w.hasLeader && !w.acceptsStale
-	if isCurrent && complete {
-		r.freshness.confirm()
+	if w.rival != nil {
+		if len(instances) == 0 || !w.view.isNewerThan(w.rival) {
+			return errFinished
+		}
+		w.client.outages.fallBack() // as after a start from the file
 	}
-	if w.cache != nil && isCurrent && (complete || e.name == "leaderFound") {
-		w.confirmed.Store(&cachedInstances{w.view.clusterID, r.Instances()})
+	if w.publish(instances); w.acceptsStale {
+		return errFinished
+	}
+	return nil
+}
+
+// publish passes a complete list to the resolver.
+func (w *serviceWatch) publish(instances []Backend) {
+	w.hasList, w.watch.isStarting = true, false
+	w.resolver.replace(instances, len(w.view.listed) == 0 && len(instances) > 0)
+	if w.isCurrent() {
+		w.resolver.freshness.confirm()
+	}
+	w.updateStaleness(true)
+	w.resolver.subscription.setReady()
+}
+
+func (w *serviceWatch) isCurrent() bool { return w.hasList && w.hasLeader && !w.acceptsStale }
+
+// updateStaleness also saves a current list if needsSaving is set.
+func (w *serviceWatch) updateStaleness(needsSaving bool) {
+	if w.cache != nil && w.isCurrent() && needsSaving {
+		w.confirmed.Store(&cachedInstances{w.view.clusterID, w.view.revision, w.resolver.Instances()})
 		w.cache.markChanged()
 	}
 	if w.hasList || !w.hasLeader { // A deliberate reopening does not make the list stale.
-		r.isCurrent.Store(isCurrent)
+		w.resolver.isCurrent.Store(w.isCurrent())
 	}
-	if complete {
-		if r.subscription.setReady(); w.acceptsStale {
-			return errFinished
-		}
-	}
-	return nil
 }
 
 // A serviceView turns the events of a service watch into lists of instances.
 type serviceView struct {
 	tags         []string
-	clusterID    number
+	clusterID    number // 0 until a watch has named the cluster
+	revision     number // of the last complete list
 	pending      []wireChange
 	pendingBytes int
 	replaces     bool // the pending changes are the first batch of a watch
@@ -186,8 +251,11 @@ type departure struct {
 
 // apply returns the instances that should receive traffic if the event completes a batch.
 func (v *serviceView) apply(e *event, now time.Time) (instances []Backend, complete bool) {
-	if e.name == "started" && (e.ClusterID != v.clusterID || v.listed == nil) {
-		v.reset(e.ClusterID)
+	if e.name == "started" {
+		if v.listed == nil || v.clusterID != 0 && v.clusterID != e.ClusterID {
+			v.reset(e.ClusterID)
+		}
+		v.clusterID = e.ClusterID
 	}
 	if v.pending = append(v.pending, e.Changes...); e.name != "service" || !e.Complete || v.listed == nil {
 		return nil, false
@@ -208,12 +276,26 @@ func (v *serviceView) apply(e *event, now time.Time) (instances []Backend, compl
 			delete(v.departed, id)
 		}
 	}
-	v.pending, v.pendingBytes, v.replaces = nil, 0, false
+	v.pending, v.pendingBytes, v.replaces, v.revision = nil, 0, false, e.Revision
 	return v.inUse(e.Lost, now), true
 }
 
 func (v *serviceView) reset(clusterID number) {
 	v.clusterID, v.listed, v.departed = clusterID, map[string]Backend{}, map[string]departure{}
+}
+
+// restore replaces the view with the contents of a cache file, and returns the file's instances.
+func (v *serviceView) restore(file *cachedInstances) (instances []Backend) {
+	v.reset(file.ClusterID)
+	for _, instance := range file.Instances {
+		instances = append(instances, Backend{Instance: instance})
+		v.listed[instance.ID] = Backend{Instance: instance}
+	}
+	return instances
+}
+
+func (v *serviceView) isNewerThan(file *cachedInstances) bool {
+	return len(v.listed) > 0 && v.clusterID == file.ClusterID && v.revision > file.Revision
 }
 
 func (v *serviceView) depart(id string, now time.Time) {

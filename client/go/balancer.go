@@ -1,0 +1,64 @@
+package holdfast
+
+import (
+	"sync"
+	"time"
+)
+
+// A Balancer applies the policy of Transport to the calls of a library that has its own connections, such as
+// gRPC. It picks by weight and proximity, and avoids busy and failing instances. The zero value has no instances.
+type Balancer struct {
+	mu       sync.Mutex
+	rotation rotation
+}
+
+// Update replaces the instances. The balancer forgets the calls and failures of an instance that is not listed.
+func (b *Balancer) Update(backends []Backend) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.rotation.replace(backends)
+}
+
+// Open picks the instance for a call. It returns nil if the balancer has no instances.
+func (b *Balancer) Open() *BalancedCall { return b.open(nil) }
+
+func (b *Balancer) open(tried []string) *BalancedCall {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	picked := b.rotation.pick(time.Now(), tried)
+	if picked == nil {
+		return nil
+	}
+	picked.openCalls++
+	return &BalancedCall{Instance: picked.Instance, balancer: b, target: picked}
+}
+
+func (b *Balancer) record(instance Instance, outcome callOutcome) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.rotation.record(instance, outcome, time.Now())
+}
+
+// A BalancedCall counts toward the load of its instance until Close is called.
+type BalancedCall struct {
+	Instance Instance
+
+	balancer *Balancer
+	target   *target // nil after Close; guarded by balancer.mu
+}
+
+// Succeeded records that the instance has responded. It may be called after Close.
+func (c *BalancedCall) Succeeded() { c.balancer.record(c.Instance, callSucceeded) }
+
+// Failed records a timeout, a broken connection or a server error. It may be called after Close.
+func (c *BalancedCall) Failed() { c.balancer.record(c.Instance, callFailed) }
+
+// Close must be called when the response starts or the call fails. Further calls of Close do nothing.
+func (c *BalancedCall) Close() {
+	c.balancer.mu.Lock()
+	defer c.balancer.mu.Unlock()
+	if c.target != nil {
+		c.target.openCalls--
+		c.target = nil
+	}
+}
