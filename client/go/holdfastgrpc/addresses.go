@@ -15,32 +15,44 @@ type incarnation string
 
 type incarnationKey struct{}
 
-// incarnations returns the preferred instances by address. It narrows the instances as Resolver.Pick does: first
-// by weight, and then by zone.
-func incarnations(backends []holdfast.Backend, portName string) map[string]incarnation {
-	var best holdfast.Backend
-	chosen := map[string]incarnation{}
+// candidates returns the instances that have the port. Instances with weight 0 remain only if no other does.
+func candidates(backends []holdfast.Backend, portName string) []holdfast.Backend {
+	var all, weighted []holdfast.Backend
 	for _, b := range backends {
 		if portName != "" {
 			if b.Port = b.Ports[portName]; b.Port == 0 {
 				continue
 			}
 		}
-		if isPreferred(b, best) {
-			best, chosen = b, map[string]incarnation{}
+		if all = append(all, b); b.Weight > 0 {
+			weighted = append(weighted, b)
 		}
-		if !isPreferred(best, b) { // An instance without a lease reveals its return only through its health.
-			chosen[b.HostPort()] += incarnation(fmt.Sprintln(b.Lease, b.Health == holdfast.Critical))
+	}
+	if weighted == nil {
+		return all
+	}
+	return weighted
+}
+
+// nearest narrows the candidates for gRPC's own balancers, which know no zones.
+func nearest(backends []holdfast.Backend) (chosen []holdfast.Backend) {
+	for _, b := range backends {
+		if chosen == nil || b.Proximity > chosen[0].Proximity {
+			chosen = []holdfast.Backend{b}
+		} else if b.Proximity == chosen[0].Proximity {
+			chosen = append(chosen, b)
 		}
 	}
 	return chosen
 }
 
-func isPreferred(a, b holdfast.Backend) bool {
-	if (a.Weight > 0) != (b.Weight > 0) {
-		return a.Weight > 0
+// incarnations returns the processes by address.
+func incarnations(backends []holdfast.Backend) map[string]incarnation {
+	processes := map[string]incarnation{}
+	for _, b := range backends { // An instance without a lease reveals its return only through its health.
+		processes[b.HostPort()] += incarnation(fmt.Sprintln(b.Lease, b.Health == holdfast.Critical))
 	}
-	return a.Proximity > b.Proximity
+	return processes
 }
 
 // An addressBook keeps the attributes of unchanged addresses, because old versions of gRPC compare the pointers.

@@ -1,4 +1,5 @@
-// Package holdfastgrpc resolves gRPC targets of the form holdfast:///SERVICE to the instances of a service.
+// Package holdfastgrpc resolves gRPC targets of the form holdfast:///SERVICE to the instances of a service,
+// and balances the calls among these instances.
 package holdfastgrpc
 
 import (
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/attributes"
 	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/resolver"
 
@@ -30,7 +32,7 @@ const (
 type Options struct {
 	// Tags selects the instances that have all these tags.
 	Tags []string
-	// Near is the caller's zone, for targets without the parameter near. Only the nearest instances are used.
+	// Near is the caller's zone, for targets without the parameter near. The nearest instances are preferred.
 	Near string
 	// PortName selects a port from Instance.Ports, and skips instances without that port. The default is
 	// Instance.Port.
@@ -203,11 +205,13 @@ func (w *watcher) jitter(d time.Duration) time.Duration {
 // update requires w.updating.
 func (w *watcher) update(instances []holdfast.Backend) {
 	w.hasList = true
-	list := w.book.update(incarnations(instances, w.options.PortName), w.serverName)
+	backends := candidates(instances, w.options.PortName)
+	list := w.book.update(incarnations(nearest(backends)), w.serverName)
 	// With the default policy, pick_first, all clients would otherwise connect to the same instance.
 	w.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	// Current versions of gRPC return an error here to request another lookup, which a watch does not need.
-	w.conn.UpdateState(resolver.State{Addresses: list})
+	w.conn.UpdateState(resolver.State{Addresses: list,
+		Attributes: attributes.New(instanceListKey{}, &instanceList{backends, w.serverName})})
 	if len(instances) == 0 {
 		w.conn.ReportError(fmt.Errorf("holdfast: service %q has no instance that can receive traffic", w.service))
 	} else if len(list) == 0 {

@@ -52,8 +52,8 @@ func connect(t *testing.T, endpoint string, limit time.Duration) *holdfast.Clien
 }
 
 // listen starts a gRPC server.
-func listen(t *testing.T, address string) (holdfast.Instance, *grpc.Server) {
-	listener, server := must(net.Listen("tcp", address)), grpc.NewServer()
+func listen(t *testing.T, address string, options ...grpc.ServerOption) (holdfast.Instance, *grpc.Server) {
+	listener, server := must(net.Listen("tcp", address)), grpc.NewServer(options...)
 	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
@@ -77,8 +77,12 @@ func dial(t *testing.T, client *holdfast.Client, options Options) *grpc.ClientCo
 
 // dialTarget sets a backoff that outlasts the test, so only the resolver can cause another connection attempt.
 func dialTarget(t *testing.T, builder resolver.Builder, target string) *grpc.ClientConn {
+	return dialWithPolicy(t, builder, target, "round_robin")
+}
+
+func dialWithPolicy(t *testing.T, builder resolver.Builder, target, policy string) *grpc.ClientConn {
 	conn := must(grpc.Dial(target, grpc.WithResolvers(builder),
-		grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "round_robin"}`),
+		grpc.WithDefaultServiceConfig(fmt.Sprintf(`{"loadBalancingPolicy": %q}`, policy)),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Hour, MaxDelay: time.Hour}}),
 		grpc.WithInsecure(), grpc.WithNoProxy()))
 	t.Cleanup(func() { conn.Close() })
@@ -221,7 +225,8 @@ func TestAddressesUseTheNamedPortPreferWeightedInstancesAndStayEqual(t *testing.
 	}
 	book := addressBook{}
 	for portName, want := range map[string]string{"": "a:1", "grpc": "a:2", "admin": "[::1]:5"} {
-		got, again := book.update(incarnations(instances, portName), ""), book.update(incarnations(instances, portName), "")
+		chosen := nearest(candidates(instances, portName))
+		got, again := book.update(incarnations(chosen), ""), book.update(incarnations(chosen), "")
 		if len(got) != 1 || got[0].Addr != want || again[0] != got[0] || len(book) != 1 {
 			t.Errorf("port %q: got %v and %v, want %s", portName, got, again, want)
 		}
