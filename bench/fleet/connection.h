@@ -21,7 +21,9 @@ class Connection final : private net::ByteStream::Handler {
   using OnResponse = Callback<void(const Response&)>;
   using OnEvent = std::function<void(std::string_view name, std::string_view data)>;
 
-  explicit Connection(Context& context, Duration idle_timeout = std::chrono::seconds(5));
+  static constexpr std::chrono::seconds kIdleTime{5};
+
+  explicit Connection(Context& context, Duration idle_timeout = kIdleTime);
 
   /// Makes all later responses event streams.
   void expect_events(OnEvent on_event) { on_event_ = std::move(on_event); }
@@ -33,6 +35,10 @@ class Connection final : private net::ByteStream::Handler {
   /// Abandons the current request without a callback.
   void close();
 
+  /// Applies from the end of the next request.
+  void set_idle_timeout(Duration timeout) { idle_timeout_ = timeout; }
+
+  bool is_idle_on(Route route) const { return stream_ && !done_ && route_ == route; }
   Route route() const { return route_; }
   /// Whether the last request had a connection.
   bool was_sent() const { return request_.empty(); }
@@ -46,7 +52,7 @@ class Connection final : private net::ByteStream::Handler {
   void ended(const std::optional<Error>&) override { finish(); }
 
   Context& context_;
-  const Duration idle_timeout_;
+  Duration idle_timeout_;
   OnEvent on_event_;
   Route route_;
   std::optional<net::Connector> connector_;

@@ -4,6 +4,7 @@ namespace holdfast::bench::fleet {
 namespace {
 
 constexpr milliseconds kClientTimeout{5000};
+constexpr std::chrono::minutes kRenewalIdleTime{1};
 
 /// Returns: the service that is `distance` places after the instance's own service.
 std::string service_of(const Load& load, std::uint64_t instance, std::uint64_t distance) {
@@ -22,7 +23,7 @@ Instance::Instance(Context& context, std::uint64_t number)
                 service_of(context.load, number, 3)}),
       calls_(std::make_unique<Connection>(context)),
       next_call_(context.loop),
-      renewals_(context, std::chrono::minutes(1)),
+      renewals_(std::make_unique<Connection>(context, kRenewalIdleTime)),
       next_renewal_(context.loop) {
   grant();
 }
@@ -49,29 +50,47 @@ void Instance::on_granted(std::string_view response) {
 void Instance::on_registered(std::string_view response) {
   registered_at_ = json_number(response, "revision");
   is_registered_ = true;
+  if (is_resolving_) return open_next_resolver();  // The expiry of the lease has interrupted the read.
   if (watches_.is_following()) return;
   call("config/get", R"("get":{"range":{"prefix":"/bench/fleet/"}})", &Instance::on_settings);
 }
 
 void Instance::on_settings(std::string_view response) {
-  watches_.follow(response, std::exchange(calls_, std::make_unique<Connection>(context_)));
+  watches_.follow(response);
+  open_next_resolver();
+}
+
+void Instance::open_next_resolver() {
+  const std::string* service = watches_.next_service();
+  is_resolving_ = service != nullptr;
+  if (!is_resolving_ || !is_registered_) return;
+  call("registry/resolve", R"("page":{},"routable":true,"service":")" + *service + '"',
+       &Instance::on_resolved);
+}
+
+void Instance::on_resolved(std::string_view response) {
+  is_resolving_ = false;
+  const bool has_list = !json_text(response, "address").empty() && json_text(response, "cursor").empty();
+  watches_.resolve(has_list, [this] { open_next_resolver(); });
 }
 
 void Instance::call(const char* method, const std::string& fields, Step next) {
   auto done = [this, method, fields, next](const Response& response) {
     const bool skips_pause = record(*calls_, response);
-    if (response.is_ok()) {
+    if (response.is_ok() || json_text(response.body(), "code") == "service_not_found") {
       call_pause_ = {};
       return (this->*next)(response.body());
     }
     if (json_text(response.body(), "code") == "lease_not_found") return on_expired();
     if (skips_pause) return call(method, fields, next);
-    const Duration pause = watches_.is_following()
+    const Duration pause = watches_.is_following() && next != &Instance::on_resolved
                                ? context_.back_off_in_background(call_pause_)
                                : context_.back_off(call_pause_, milliseconds(20), milliseconds(500));
     next_call_.set_after(pause, [this, method, fields, next] { call(method, fields, next); });
   };
-  calls_->post(router_.current(), method, fields, kClientTimeout / 2, std::move(done));
+  // A resolver gives its first read only half of the timeout.
+  const Duration limit = kClientTimeout / (next == &Instance::on_resolved ? 4 : 2);
+  calls_->post(router_.current(), method, fields, limit, std::move(done));
 }
 
 void Instance::schedule_renewal() {
@@ -82,8 +101,8 @@ void Instance::schedule_renewal() {
 void Instance::renew() {
   const milliseconds ttl = context_.load.ttl;
   const auto done = [this, ttl, sent_at = context_.loop.now()](const Response& response) {
-    if (!renewals_.was_sent()) router_.move_renewals();
-    if (record(renewals_, response)) return renew();
+    if (!renewals_->was_sent()) router_.move_renewals();
+    if (record(*renewals_, response)) return renew();
     if (!response.is_ok()) {
       const Duration pause =
           context_.back_off(renewal_pause_, std::min(ttl / 20, milliseconds(250)), ttl / 6);
@@ -93,15 +112,24 @@ void Instance::renew() {
     renewed_at_ = sent_at;
     schedule_renewal();
   };
-  renewals_.post(router_.for_renewals(), "leases/keepAlive", R"("leases":[)" + lease_ + "]",
-                 std::min(ttl / 6, kClientTimeout), done);
+  take_over_connection(router_.for_renewals());
+  renewals_->post(router_.for_renewals(), "leases/keepAlive", R"("leases":[)" + lease_ + "]",
+                  std::min(ttl / 6, kClientTimeout), done);
+}
+
+void Instance::take_over_connection(Route route) {
+  if (renewals_->is_idle_on(route) || !calls_->is_idle_on(route)) return;
+  std::swap(calls_, renewals_);
+  calls_->close();
+  calls_->set_idle_timeout(Connection::kIdleTime);
+  renewals_->set_idle_timeout(kRenewalIdleTime);
 }
 
 void Instance::on_expired() {
   ++context_.expired;
   is_registered_ = false;
   next_renewal_.cancel();
-  renewals_.close();
+  renewals_->close();
   next_call_.cancel();
   calls_->close();
   grant();

@@ -25,10 +25,14 @@ class Instance {
   void on_granted(std::string_view response);
   void on_registered(std::string_view response);
   void on_settings(std::string_view response);
+  void open_next_resolver();
+  void on_resolved(std::string_view response);
   /// Repeats the request until it succeeds or the lease has expired.
   void call(const char* method, const std::string& fields, Step next);
   void schedule_renewal();
   void renew();
+  /// Lets the renewals use the idle connection of the calls instead of dialing.
+  void take_over_connection(Route route);
   void on_expired();
   /// Updates the route after an attempt. Returns: whether a retry needs no pause.
   bool record(const Connection& connection, const Response& response);
@@ -43,8 +47,9 @@ class Instance {
   Duration call_pause_{0};
   std::uint64_t registered_at_ = 0;  // the revision of the last registration
   bool is_registered_ = false;
+  bool is_resolving_ = false;  // a resolver's first read is in progress
 
-  Connection renewals_;
+  std::unique_ptr<Connection> renewals_;
   net::Alarm next_renewal_;
   Duration renewal_pause_{0};
   std::string lease_;

@@ -14,6 +14,8 @@ constexpr milliseconds kOpenTimeout{5000};
 constexpr milliseconds kHealthyAfter{1000};
 constexpr milliseconds kConsolidateAfter{1000 + 10 * kWatchCount};
 constexpr milliseconds kBatchDelay{25};
+constexpr milliseconds kStartQuietTime{100};
+constexpr milliseconds kMaxDeferral{1000};
 
 }  // namespace
 
@@ -24,17 +26,32 @@ Watches::Watches(Context& context, Router& router, Services services)
       opening_(context.loop),
       consolidation_(context.loop),
       rebalancing_(context.loop) {
-  add(added_++);
+  add(added_++, /*is_deferred=*/true);
 }
 
-void Watches::follow(std::string_view range, std::unique_ptr<Connection> idle) {
+void Watches::follow(std::string_view range) {
   next_revision_ = json_number(range, "revision") + 1;
   epoch_ = json_number(range, "epoch");
-  idle_ = std::move(idle);
-  add(added_++);
+  add(added_++, /*is_deferred=*/true);
 }
 
-void Watches::add(std::size_t watch) {
+const std::string* Watches::next_service() const {
+  return added_ < kWatchCount ? &services_[added_ - kFirstResolver] : nullptr;
+}
+
+void Watches::resolve(bool has_list, Callback<void()> started) {
+  if (added_ + 1 == kWatchCount) quiet_at_ = context_.loop.now() + kStartQuietTime;
+  add(added_++, /*is_deferred=*/has_list);
+  if (has_list) return started();
+  resolver_started_ = std::move(started);
+}
+
+void Watches::add(std::size_t watch, bool is_deferred) {
+  if (!is_deferred) {
+    deferred_until_ = {};
+  } else if (pending_.none()) {
+    deferred_until_ = context_.loop.now() + kMaxDeferral;
+  }
   pending_.set(watch);
   schedule_opening();
   consolidation_.set_after(kConsolidateAfter, [this] { consolidate(); });
@@ -43,7 +60,7 @@ void Watches::add(std::size_t watch) {
 /// Pending watches wait briefly for streams that are still opening, so that they can share a stream.
 void Watches::schedule_opening() {
   if (pending_.none()) return;
-  Instant when = std::max(retry_at_, context_.loop.now());
+  Instant when = std::max({retry_at_, context_.loop.now(), std::min(deferred_until_, quiet_at_)});
   int opening = 0;
   for (const Stream& stream : streams_) {
     if ((stream.watches & ~current_).none()) continue;
@@ -55,12 +72,12 @@ void Watches::schedule_opening() {
 
 void Watches::open_pending() {
   Set batch = std::exchange(pending_, {});
+  deferred_until_ = {};
   for (auto newest = streams_.rbegin(); newest != streams_.rend(); ++newest) {
     if (newest->watches.count() > batch.count() || !can_reopen(*newest)) break;
     batch |= close(*newest);
   }
   open(batch);
-  if (added_ == kFirstResolver) add(added_++);  // Follow returns without waiting for its watch.
 }
 
 void Watches::open(Set batch) {
@@ -79,9 +96,8 @@ void Watches::open(Set batch) {
   const std::string fields = R"("heartbeatMs":)" + std::to_string(heartbeat.count()) + R"(,"watches":[)" +
                              joined(requests, ",") + "]";
 
-  if (!idle_) idle_ = std::make_unique<Connection>(context_);
   streams_.remove_if([](const Stream& stream) { return stream.watches.none(); });
-  Stream& stream = streams_.emplace_back(Stream{std::move(idle_), batch, now});
+  Stream& stream = streams_.emplace_back(Stream{std::make_unique<Connection>(context_), batch, now});
   stream.connection->expect_events(
       [this, &stream](std::string_view name, std::string_view data) { on_event(stream, name, data); });
   stream.connection->post(route, "streams/watch", fields, kOpenTimeout,
@@ -165,7 +181,7 @@ void Watches::on_watch_event(std::string_view name, std::string_view data) {
   } else if (name == "service" && watch < added_ && !current_[watch] &&
              json_text(data, "complete") == "true") {
     current_.set(watch);
-    if (watch + 1 == added_ && added_ < kWatchCount) add(added_++);
+    if (watch + 1 == added_ && resolver_started_) std::exchange(resolver_started_, {})();
   }
 }
 
@@ -195,6 +211,7 @@ void Watches::on_healthy(Stream& stream) {
 void Watches::on_failure(Stream& stream, const Response& response) {
   const bool has_other_address = record_failure(router_, *stream.connection, response);
   pending_ |= close(stream);
+  deferred_until_ = {};
   // Streams that were open together count as one failure.
   if (stream.opened_at >= failed_at_) {
     const bool skips_pause = stream.is_healthy || has_other_address || response.retry_after() > Duration(0);

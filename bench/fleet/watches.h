@@ -20,13 +20,17 @@ class Watches {
  public:
   using Services = std::array<std::string, kWatchCount - kFirstResolver>;
 
-  /// Opens the watch of the cluster.
+  /// Adds the deferred watch of the cluster. The deferred watches wait for the reads of the instance's start.
   Watches(Context& context, Router& router, Services services);
 
-  /// Follows the settings from a response of config/get, and then opens the resolvers one at a time.
-  /// The next stream reuses `idle`, because the SDK has one pool for calls and streams.
-  void follow(std::string_view range, std::unique_ptr<Connection> idle);
+  /// Adds the deferred watch of the settings, from a response of config/get.
+  void follow(std::string_view range);
   bool is_following() const { return added_ > kKeysWatch; }
+  /// Returns: the service of the next resolver, or nullptr if all resolvers have been added.
+  const std::string* next_service() const;
+  /// Adds the watch of the next resolver, and calls `started` when the resolver has a list. The watch is
+  /// deferred if the resolver's first read has supplied that list.
+  void resolve(bool has_list, Callback<void()> started);
   /// Shortens a pending pause, because another request has found the cluster available again.
   void hurry();
   /// Whether all watches are open and have their state.
@@ -51,7 +55,7 @@ class Watches {
     Duration pause{0};
   };
 
-  void add(std::size_t watch);
+  void add(std::size_t watch, bool is_deferred = false);
   void schedule_opening();
   void open_pending();
   void open(Set batch);
@@ -74,7 +78,9 @@ class Watches {
   std::size_t added_ = 0;
   Set pending_;  // need a stream
   Set current_;
-  std::unique_ptr<Connection> idle_;
+  Instant deferred_until_;     // in the past if a pending watch is not deferred
+  Instant quiet_at_ = kNever;  // set when the start has made its last read
+  Callback<void()> resolver_started_;
   net::Alarm opening_;
   net::Alarm consolidation_;
 
