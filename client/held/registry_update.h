@@ -27,6 +27,7 @@ struct RegistryUpdate {
   bool is_whole = false;                               ///< a member's first: what it does not have is gone
   std::map<std::string, InstancesById> services = {};  ///< null: the instance is gone
   std::vector<std::string> lost = {};                  ///< as in schema/api.capnp
+  Revision revision = {};
 };
 
 }  // namespace holdfast::sdk

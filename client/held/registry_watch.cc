@@ -73,6 +73,7 @@ void RegistryWatch::receive(schema::Registry::Watcher::ChangesParams::Reader par
                             : std::make_shared<const client::Instance>(instance_of(change.getInstance()));
   }
   tie_->update.lost = read_texts(params.getLost());
+  tie_->update.revision = Revision(params.getRevision());
   tie_->is_complete = params.getComplete();
   deliver();
 }

@@ -33,6 +33,7 @@ kj::Array<capnp::word> encode_cache(const std::string& service, const ServiceRec
     write_instance(*instance, changes[next++].initInstance());
   }
   write_texts(record.lost, message.initLost(static_cast<unsigned>(record.lost.size())));
+  message.setRevision(record.revision.value());
   return capnp::messageToFlatArray(builder);
 }
 
@@ -49,6 +50,7 @@ std::string decode_cache(std::string_view bytes, ServiceRecord& record) {
         .push_back(std::make_shared<const client::Instance>(instance_of(changes[i].getInstance())));
   }
   record.lost = read_texts(message.getLost());
+  record.revision = Revision(message.getRevision());
   return changes.size() == 0 ? "" : string_of(changes[0].getService());
 }
 

@@ -9,7 +9,7 @@
 namespace holdfast::sdk {
 
 KnownInstances::KnownInstances(const ServiceRecord& record, Instant now)
-    : cluster_(record.cluster), lost_(record.lost) {
+    : cluster_(record.cluster), revision_(record.revision), lost_(record.lost) {
   for (const SharedInstance& instance : record.gone) remember(instance, now);
   for (const SharedInstance& instance : record.listed) listed_[instance->id] = instance;
 }
@@ -18,6 +18,7 @@ void KnownInstances::apply(const RegistryUpdate& update, Instant now) {
   // Another cluster's ids name other instances.
   if (update.cluster != cluster_) *this = KnownInstances();
   cluster_ = update.cluster;
+  revision_ = update.revision;
   if (update.is_whole) {
     for (const auto& [id, instance] : std::exchange(listed_, {})) remember(instance, now);
   }
@@ -38,6 +39,14 @@ void KnownInstances::apply(const RegistryUpdate& update, Instant now) {
          (gone_.size() > kMostRemembered || (!listed_.empty() && now - gone_.front().time > kRemembered))) {
     forget(gone_.front().instance->id);
   }
+}
+
+bool KnownInstances::prefers_stale(const RegistryUpdate& list, const client::ResolveOptions& filter) const {
+  if (in_use(filter).instances.empty()) return true;
+  if (list.cluster != cluster_ || revision_ == Revision() || list.revision <= revision_) return false;
+  KnownInstances listed;
+  listed.apply(list, {});
+  return !listed.in_use(filter).instances.empty();
 }
 
 InstancesInUse KnownInstances::in_use(const client::ResolveOptions& filter) const {
@@ -68,7 +77,7 @@ InstancesInUse KnownInstances::in_use(const client::ResolveOptions& filter) cons
 }
 
 ServiceRecord KnownInstances::record() const {
-  ServiceRecord record{.cluster = cluster_, .lost = lost_};
+  ServiceRecord record{.cluster = cluster_, .lost = lost_, .revision = revision_};
   for (const auto& [id, instance] : listed_) record.listed.push_back(instance);
   for (const Departure& departure : gone_) record.gone.push_back(departure.instance);
   return record;

@@ -18,7 +18,9 @@ struct ServiceRecord {
   std::vector<SharedInstance> listed = {};
   std::vector<SharedInstance> gone = {};  ///< in the order in which they went
   std::vector<std::string> lost = {};     ///< as in schema/api.capnp
+  Revision revision = {};                 ///< 0 in a file from version 0.6.0 or earlier
 
+  /// Ignores the revision, which also advances when the service does not change.
   bool operator==(const ServiceRecord& other) const {
     return cluster == other.cluster && are_equal(listed, other.listed) && are_equal(gone, other.gone) &&
            lost == other.lost;
@@ -42,6 +44,8 @@ class KnownInstances {
 
   /// Requires: the update is of this one service.
   void apply(const RegistryUpdate& update, Instant now);
+  /// Returns: whether a complete list from a member without a leader is better than the known instances.
+  bool prefers_stale(const RegistryUpdate& list, const client::ResolveOptions& filter) const;
   InstancesInUse in_use(const client::ResolveOptions& filter) const;
   ServiceRecord record() const;
 
@@ -55,6 +59,7 @@ class KnownInstances {
   void forget(const std::string& id);
 
   ClusterId cluster_;
+  Revision revision_;
   InstancesById listed_;
   std::list<Departure> gone_;  ///< the oldest first; none is listed
   std::map<std::string, std::list<Departure>::iterator> gone_by_id_;

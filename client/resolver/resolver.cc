@@ -60,7 +60,7 @@ class ResolverState {
   bool wait_for_list(milliseconds limit) {
     std::unique_lock guard(mutex_);
     changed_.wait_for(guard, std::min<milliseconds>(limit, std::chrono::years(1)),
-                      [this] { return has_heard_ || error_; });
+                      [this] { return has_heard_ || keeps_cache_ || error_; });
     is_open_ = true;
     return has_heard_;
   }
@@ -71,6 +71,19 @@ class ResolverState {
     warn_(reason + "; starting from the cache file " + cache_.path() + ", which is " +
           duration_text(std::chrono::ceil<milliseconds>(now() - current_at_)) + " old");
     log_last_known();
+  }
+
+  /// Returns: false if the cached instances are better than this list, which no leader has confirmed. The
+  /// resolver then starts from the cache file.
+  bool accepts_stale(const RegistryUpdate& list) {
+    {
+      const std::lock_guard guard(known_mutex_);
+      if (known_.prefers_stale(list, options_.filter)) return true;
+    }
+    const std::lock_guard guard(mutex_);
+    keeps_cache_ = true;
+    changed_.notify_all();
+    return false;
   }
 
   /// `asked_at`: when its member was asked for the list. Returns: whether the callbacks are due.
@@ -221,7 +234,8 @@ class ResolverState {
   Picker picker_;
   Instant current_at_;  ///< the list had every change up to here
   std::optional<client::Error> error_;
-  bool has_heard_ = false;  ///< from a member
+  bool has_heard_ = false;    ///< from a member
+  bool keeps_cache_ = false;  ///< a stale list was discarded
   bool is_served_ = false;
   bool is_confirmed_ = false;  ///< the list came from a member with a leader
   bool is_open_ = false;
@@ -236,11 +250,11 @@ void notify_instances(Engine& engine, const std::shared_ptr<ResolverState>& stat
 
 class ResolverTask final : public RegistryWatch {
  public:
-  ResolverTask(Engine& engine, std::uint64_t number, std::shared_ptr<ResolverState> state,
-               bool may_start_stale)
+  ResolverTask(Engine& engine, std::uint64_t number, std::shared_ptr<ResolverState> state)
       : RegistryWatch(engine, number, {.service = state->service(), .is_of_any_cluster = true}),
         state_(std::move(state)),
-        stale_from_(may_start_stale ? now() + engine.options().call_timeout * 2 / 5 : kNever) {}
+        stale_from_(state_->options().open_from_cache ? now() + engine.options().call_timeout * 2 / 5
+                                                      : kNever) {}
 
  private:
   kj::Promise<Result<schema::Handle::Client>> subscribe(const Attempt& attempt) override {
@@ -261,15 +275,22 @@ class ResolverTask final : public RegistryWatch {
   }
 
   void take(RegistryUpdate update) override {
-    has_list_ = true;
     const bool is_stale = asked_at_ >= std::exchange(stale_from_, kNever);
+    if (!is_stale || state_->accepts_stale(update)) apply(update, is_stale);
+    if (is_stale) {
+      RegistryWatch::unsubscribed();  // A further update from this member must not count as confirmed.
+      // The next subscription is linearizable again.
+      ended({Errc::kUnavailable, "no member with a leader has confirmed the list", {}});
+    }
+  }
+
+  void apply(const RegistryUpdate& update, bool is_stale) {
+    has_list_ = true;
     if (update.is_whole) confirming_ = confirm().eagerlyEvaluate([](kj::Exception&&) {});
     if (state_->apply(update, asked_at_, is_stale)) {
       if (state_->options().on_change) engine().notify([state = state_] { state->call_on_change(); });
       notify_instances(engine(), state_);
     }
-    // The next subscription is linearizable again.
-    if (is_stale) ended({Errc::kUnavailable, "no member with a leader has confirmed the list", {}});
   }
 
   void finish(Error error) override { state_->cut_off(to_public(std::move(error))); }
@@ -323,15 +344,14 @@ class Resolver::Impl {
   /// `may_fall_back`: the caller has loaded a cache file from which the resolver may start.
   /// Errors: kUnavailable, and the task keeps trying.
   Result<void> follow(bool may_fall_back) {
-    // The cache file may be newer than the list of a member without a leader.
-    const bool prefers_file = may_fall_back && !state->resolution().instances.empty();
+    const bool has_cached_instances = may_fall_back && !state->resolution().instances.empty();
     // This thread waits meanwhile.
     Result<void> begun = runtime_->run<void>([&](sdk::Engine& engine) -> kj::Promise<holdfast::Result<void>> {
       number_ = engine.next_number();
-      auto& task =
-          engine.make<sdk::ResolverTask>(number_, state, state->options().open_from_cache && !prefers_file);
+      auto& task = engine.make<sdk::ResolverTask>(number_, state);
       // The list of a member without a leader is better than an empty file.
-      const bool is_file_best = prefers_file || (may_fall_back && engine.calls().current().get() == nullptr);
+      const bool is_file_best =
+          has_cached_instances || (may_fall_back && engine.calls().current().get() == nullptr);
       auto available = engine.check_known_outage();
       if (available || !is_file_best) return task.begin(sdk::Subscription::IfUnavailable::kGoOn);
       task.begin_in_background();
@@ -341,8 +361,9 @@ class Resolver::Impl {
     if (state->wait_for_list(begun ? runtime_->options().call_timeout : milliseconds(0))) return {};
     if (auto error = state->error()) return tl::unexpected(*std::move(error));
     if (!begun) return begun;
-    return tl::unexpected(Error{Errc::kUnavailable, "watch service \"" + state->service() +
-                                                        "\": the list of instances did not arrive in time"});
+    return tl::unexpected(Error{
+        Errc::kUnavailable,
+        "watch service \"" + state->service() + "\": a current list of instances did not arrive in time"});
   }
 
   void report_first_list() {

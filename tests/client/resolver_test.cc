@@ -163,6 +163,29 @@ TEST_CASE("another cluster's lost ids bring back no instance") {
   CHECK(known.in_use({}).instances.empty());
 }
 
+TEST_CASE("a stale list replaces cached instances only if it is newer, not empty and from their cluster") {
+  ServiceRecord file{
+      .cluster = ClusterId(5), .listed = shared({{.id = "a", .zone = "eu"}}), .revision = Revision(8)};
+  RegistryUpdate list = whole(coming({{.id = "b", .zone = "eu"}}));
+  list.cluster = ClusterId(5);
+  list.revision = Revision(9);
+  const auto prefers_list = [&] { return KnownInstances(file, kOrigin).prefers_stale(list, {.zone = "eu"}); };
+  CHECK(prefers_list());
+  SECTION("the same revision") { list.revision = Revision(8); }
+  SECTION("another cluster") { list.cluster = ClusterId(6); }
+  SECTION("no instances") {
+    list.services.clear();
+    list.lost = {"a"};
+  }
+  SECTION("no instances that match the filter") {
+    list.services = coming({{.id = "b", .zone = "us"}}).services;
+  }
+  SECTION("a file without a revision") { file.revision = {}; }
+  CHECK_FALSE(prefers_list());
+  file.listed.clear();
+  CHECK(prefers_list());
+}
+
 TEST_CASE("instances that went are remembered for a bounded time and number") {
   KnownInstances known;
   for (std::size_t i = 0; i < KnownInstances::kMostRemembered + 5; ++i) {
@@ -199,9 +222,12 @@ TEST_CASE("an instance stays left out over other changes, but not when it has re
 
 TEST_CASE("a cache file is private, and is refused unless it is whole and of its service") {
   const CacheFolder folder;
-  const CachedService written{
-      {ClusterId(5), shared({{.id = "a", .ports = {{"http", 80}}}}), shared({{.id = "b"}}), {"b"}},
-      std::chrono::sys_time<milliseconds>(1234s)};
+  const CachedService written{{ClusterId(5),
+                               shared({{.id = "a", .ports = {{"http", 80}}}}),
+                               shared({{.id = "b"}}),
+                               {"b"},
+                               Revision(8)},
+                              std::chrono::sys_time<milliseconds>(1234s)};
   CHECK_FALSE(read_cache_file(folder.file, "web"));
   REQUIRE(write_cache_file(folder.file, "web", written));
   using std::filesystem::perms;
@@ -212,6 +238,7 @@ TEST_CASE("a cache file is private, and is refused unless it is whole and of its
   CHECK(read->record.cluster == ClusterId(5));
   CHECK(are_equal(read->record.listed, written.record.listed));
   CHECK(are_equal(read->record.gone, written.record.gone));
+  CHECK(read->record.revision == Revision(8));
   CHECK(read->record.lost == written.record.lost);
   CHECK_FALSE(read_cache_file(folder.file, "db"));
 

@@ -14,9 +14,11 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// The library has no HTTP transport, so it has no retries, and `unreachable` is its only outcome.
+/// The library has no HTTP transport, so it has no retries and no open calls, and `unreachable` is its only
+/// outcome.
 bool needs_transport(const Json& step) {
   return step.contains("tried") || step.contains("requests") || step.contains("retries") ||
+         step.contains("open") || step.contains("close") || step.contains("shares") ||
          step.value("record", "unreachable") != "unreachable";
 }
 
