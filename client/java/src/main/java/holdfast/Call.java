@@ -88,7 +88,12 @@ final class Call {
     }
 
     Json run(Deadline deadline) throws InterruptedException {
-        core.discovery().start();
+        // A slow registration must not make the watch of the members open a stream of its own.
+        return core.discovery().needsList() ? core.multiplexer().readFirst(() -> retry(deadline))
+                : retry(deadline);
+    }
+
+    private Json retry(Deadline deadline) throws InterruptedException {
         var backoff = Backoff.forCalls();
         try {
             while (hasTime(deadline) && !isAbandoned) {
@@ -100,6 +105,8 @@ final class Call {
                     backoff.pauseAfter(failure, deadline);
                 } catch (RuntimeException e) {
                     throw isAmbiguous ? unknown(e) : e;
+                } finally {
+                    core.discovery().start();
                 }
             }
             throw isAmbiguous ? unknown(cause) : unavailable(deadline);

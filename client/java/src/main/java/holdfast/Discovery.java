@@ -20,11 +20,16 @@ final class Discovery implements Feed.Listener {
         needsList = config.discovers();
     }
 
-    /** Runs before each request, because a client does not connect until its first call. */
+    /** Runs after each attempt and before each watch, because a client connects only when it is used. */
     void start() {
         if (isPending.get() && isPending.getAndSet(false)) {
-            core.multiplexer().add(new Feed("cluster", this, error -> { }));
+            core.multiplexer().defer(new Feed("cluster", this, error -> { }));
         }
+    }
+
+    /** Returns whether the client uses discovery, and has not received a list of members yet. */
+    boolean needsList() {
+        return needsList;
     }
 
     /** The watch needs a stream, so a client that knows only overloaded members gets its list with a call. */

@@ -27,7 +27,8 @@ final class Feed {
 
     private volatile Timestamp confirmed = Timestamp.now();
     private volatile Failure cause;
-    private volatile boolean hasLeader;
+    /** A deferred watch follows a read, which needed a leader. */
+    private volatile boolean hasLeader = true;
 
     private boolean missesLeader;
     private boolean startsWithState;

@@ -122,7 +122,7 @@ final class Follower<T> {
         }
         Keys.Read first;
         try {
-            first = read(deadline);
+            first = core.multiplexer().readFirst(() -> read(deadline));
         } catch (RejectedException e) {
             readFailed(e);
             if (!e.is("unavailable")) {
@@ -144,7 +144,7 @@ final class Follower<T> {
             reject(e);
         }
         subscription.markReady();
-        watchAfter(first);
+        subscription.startDeferred("keys", feedAfter(first));
     }
 
     /** Returns false without a usable cache file. */
@@ -168,7 +168,7 @@ final class Follower<T> {
         if (!isKept) {
             submitLatest();
         }
-        watchAfter(read);
+        subscription.start("keys", feedAfter(read));
     }
 
     private Keys.Read read(Deadline deadline) throws InterruptedException {
@@ -216,8 +216,8 @@ final class Follower<T> {
         cache.ifPresent(writer -> writer.readFailed(error));
     }
 
-    private void watchAfter(Keys.Read read) {
-        subscription.start("keys", new KeyFeed(subscription, range, read, this::apply));
+    private KeyFeed feedAfter(Keys.Read read) {
+        return new KeyFeed(subscription, range, read, this::apply);
     }
 
     private void apply(List<Revision> revisions, Keys.Seen seen) {

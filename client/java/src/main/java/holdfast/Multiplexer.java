@@ -19,6 +19,8 @@ import java.util.concurrent.ThreadLocalRandom;
  * <p>A stream cannot change, so new watches open a new stream. That stream absorbs the newest streams that
  * are not larger, like the carry of a binary counter. Adding n watches therefore opens each watch O(log n)
  * times, on O(log n) connections. The streams are consolidated when the set of watches stops changing.
+ *
+ * <p>A watch whose data has just been read is deferred, so that a starting program opens only one stream.
  */
 final class Multiplexer {
     private static final int MAX_WATCHES = 1000;
@@ -29,6 +31,8 @@ final class Multiplexer {
     /** This many pinned streams may outlast a shortage, in addition to one per MAX_WATCHES. */
     private static final int LASTING_PINNED_STREAMS = 3;
     private static final long BATCH_MILLIS = 10;
+    private static final long DEFERRAL_MILLIS = 100;
+    private static final long MAX_DEFERRAL_MILLIS = 1000;
     private static final long QUIET_MILLIS = 1000;
     private static final long QUIET_MILLIS_PER_WATCH = 10;
 
@@ -45,6 +49,11 @@ final class Multiplexer {
     private final List<WatchStream> streams = new ArrayList<>();
     private final Map<Feed, WatchStream> streamOf = new HashMap<>();
     private final Set<Feed> batch = new LinkedHashSet<>();
+    /** These feeds join the next batch. */
+    private final Set<Feed> deferred = new LinkedHashSet<>();
+    private Deadline deferralLimit;
+    private Future<?> deferral = CompletableFuture.completedFuture(null);
+    private int firstReads;
     private long minRebalanceMillis = 60_000;
     /** New streams skip this many addresses, because members had no capacity for a watch. */
     private int detour;
@@ -76,10 +85,32 @@ final class Multiplexer {
         });
     }
 
+    /** Opens a new watch when the first reads have ended, or together with any other watch. */
+    void defer(Feed feed) {
+        monitor.run(() -> {
+            if (!isClosed && !feed.isClosed()) {
+                deferralLimit = deferred.isEmpty() ? Deadline.in(MAX_DEFERRAL_MILLIS) : deferralLimit;
+                deferred.add(feed);
+                scheduleDeferred();
+            }
+        });
+    }
+
+    /** Runs a read that another watch may follow. The deferred watches wait for the read. */
+    <T> T readFirst(Tasks.Job<T> read) throws InterruptedException {
+        countFirstReads(1);
+        try {
+            return read.run();
+        } finally {
+            countFirstReads(-1);
+        }
+    }
+
     /** Ignores the events of an open watch until it is added again. */
     void remove(Feed feed) {
         monitor.run(() -> {
             batch.remove(feed);
+            deferred.remove(feed);
             if (streamOf.containsKey(feed)) {
                 detach(feed);
                 noteChange(List.of(feed));
@@ -98,6 +129,7 @@ final class Multiplexer {
         monitor.run(() -> {
             isClosed = true;
             batch.clear();
+            deferred.clear();
             List.copyOf(streams).forEach(this::dissolve);
         });
     }
@@ -149,6 +181,21 @@ final class Multiplexer {
         return retry;
     }
 
+    private void countFirstReads(int change) {
+        monitor.run(() -> {
+            firstReads += change;
+            scheduleDeferred();
+        });
+    }
+
+    private void scheduleDeferred() {
+        deferral.cancel(false);
+        if (!deferred.isEmpty()) {
+            Deadline due = firstReads > 0 ? deferralLimit : deferralLimit.atMost(DEFERRAL_MILLIS);
+            deferral = schedule(due.remainingMillis(), () -> scheduleBatch(0));
+        }
+    }
+
     private void scheduleBatch(long millis) {
         if (!isBatchScheduled) {
             isBatchScheduled = true;
@@ -163,7 +210,10 @@ final class Multiplexer {
             return;
         }
         List<Feed> feeds = new ArrayList<>(batch);
+        feeds.addAll(deferred);
         batch.clear();
+        deferred.clear();
+        deferral.cancel(false);
         // A watch that keeps failing must not interrupt the other watches with each retry.
         boolean absorbs = !feeds.stream().allMatch(Feed::wasEnded);
         List<WatchStream> unpinned = unpinned();

@@ -10,7 +10,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
@@ -25,21 +24,24 @@ public final class Resolver implements AutoCloseable {
     private final Listeners<List<Instance>> listeners;
     private final Optional<CacheWriter> cache;
     private final Router router;
-    private final CompletableFuture<Void> firstConfirmation = new CompletableFuture<>();
-    /** Whether the current watch has delivered a linearizable list. */
+    /** Whether the list is linearizable, and the watch has not failed since it arrived. */
     private volatile boolean isConfirmed;
     /** The data for the cache file, or null before the first confirmation. */
-    private volatile List<Json> confirmedInstances;
+    private volatile Json confirmedData;
     /** The time in the cache file, or null unless the instances come from that file. */
     private volatile Timestamp cachedAt;
     private volatile boolean isLastKnown;
 
-    // Owned by the listener. The maps are indexed by instance ID.
+    // Owned by the starting thread, and then by the listener. The maps are indexed by instance ID.
     private final List<Json> incomplete = new ArrayList<>();
     private final Map<String, Json> listed = new TreeMap<>();
     private final Map<String, Json> usable = new TreeMap<>();
     private long clusterId;
-    private boolean hasOpened;
+    /** The data of the cache file at the start. It is empty without a usable file. */
+    private Json cached = Json.object();
+    /** The time from which any member's list is acceptable, until the first list arrives. */
+    private Deadline staleFrom = Deadline.in(0);
+    private boolean isLinearizable;
 
     Resolver(Core core, String service, ResolverOptions options) {
         this.core = core;
@@ -125,15 +127,11 @@ public final class Resolver implements AutoCloseable {
         return router;
     }
 
-    /** Takes any member's list first, so that the resolver can start without a quorum. */
     private void start(Deadline deadline) throws InterruptedException {
-        Deadline limit = deadline.halfway();
-        subscription.start("service", new Listener());
+        readAndWatch(deadline.halfway());
         subscription.awaitReady(deadline);
-        awaitConfirmation(limit);
     }
 
-    /** Only a confirmed list replaces cached instances, but any member's list replaces an empty file. */
     private void startWithCache(CacheFile file, Deadline deadline) throws InterruptedException {
         try {
             load(file.read());
@@ -145,35 +143,53 @@ public final class Resolver implements AutoCloseable {
                 throw e.is("unavailable") ? file.explain(e, unusable) : e;
             }
         }
-        subscription.start("service", new Listener());
-        boolean waits = !core.outage().hasFallenBack();
-        if (waits) {
-            awaitConfirmation(deadline);
+        if (core.outage().hasFallenBack()) {
+            subscription.start("service", new Listener());
+        } else {
+            readAndWatch(deadline.halfway());
+            subscription.awaitReadyOrEnded(deadline);
+            if (confirmedData == null && !subscription.ended().isDone()) {
+                core.outage().fallBack();
+            }
         }
         subscription.markReady();
         subscription.awaitReady(deadline); // Throws the error if the watch was rejected.
-        if (waits && !firstConfirmation.isDone()) {
-            core.outage().fallBack();
-        }
         Optional.ofNullable(cachedAt).ifPresent(file::logStart);
     }
 
-    private void awaitConfirmation(Deadline limit) throws InterruptedException {
-        Tasks.completes(CompletableFuture.anyOf(firstConfirmation, subscription.ended()), limit);
+    /** Without a quorum until the limit, the watch takes any member's list. */
+    private void readAndWatch(Deadline limit) throws InterruptedException {
+        Json request = Json.object().put("service", service).put("routable", true).put("page", Json.object());
+        var call = new Call(core, Call.Kind.READ, "registry/resolve", request);
+        try {
+            Json page = core.multiplexer().readFirst(() -> call.run(limit));
+            if (!page.has("next") && !page.list("instances").isEmpty()) {
+                page.list("instances").forEach(instance -> listed.put(instance.text("id"), instance));
+                confirm(select(List.of()), page.number("revision"));
+                subscription.startDeferred("service", new Listener());
+                return;
+            }
+            staleFrom = limit; // Only the watch reports lost instances, or a large list at one revision.
+        } catch (RejectedException e) {
+            cache.ifPresent(writer -> writer.readFailed(e));
+            if (!e.is("unavailable")) {
+                throw e;
+            }
+        }
+        subscription.start("service", new Listener());
     }
 
     private void load(CacheFile.Contents contents) {
-        List<Json> instances = contents.data().list("instances");
+        cached = contents.data();
+        List<Json> instances = cached.list("instances");
         instances.forEach(instance -> usable.put(instance.text("id"), instance));
         cachedAt = contents.currentAt();
-        hasOpened = !instances.isEmpty();
         publish(instances);
     }
 
     private Optional<CacheFile.Contents> contents() {
         Timestamp currentAt = subscription.currentAt(); // A later reading could belong to a later list.
-        return Optional.ofNullable(confirmedInstances)
-                .map(list -> new CacheFile.Contents(Json.object().put("instances", list), currentAt));
+        return Optional.ofNullable(confirmedData).map(data -> new CacheFile.Contents(data, currentAt));
     }
 
     private void restart() {
@@ -187,8 +203,9 @@ public final class Resolver implements AutoCloseable {
         public Json options() {
             incomplete.clear();
             listed.clear();
+            isLinearizable = !staleFrom.hasPassed();
             return Json.object().put("service", service).put("routable", true).put("clusterId", clusterId)
-                    .put("linearizable", hasOpened);
+                    .put("linearizable", isLinearizable);
         }
 
         @Override
@@ -200,21 +217,43 @@ public final class Resolver implements AutoCloseable {
             } else if (event.equals("service")) {
                 incomplete.addAll(data.list("changes"));
                 if (data.flag("complete")) {
-                    apply(data.texts("lost"));
+                    apply(data.texts("lost"), data.number("revision"));
                 }
             }
         }
     }
 
-    private void apply(List<String> lost) {
+    private void apply(List<String> lost, long revision) {
         for (Json change : incomplete) {
             String id = change.get("instance").text("id");
             listed.compute(id, (key, old) -> change.flag("removed") ? null : change.get("instance"));
-            if (change.flag("unroutable")) {
+            if (change.flag("unroutable") && isLinearizable) {
                 usable.remove(id);
             }
         }
         incomplete.clear();
+        if (isLinearizable) {
+            confirm(select(lost), revision);
+            return;
+        }
+        if (replacesCache(revision)) {
+            select(lost);
+            cachedAt = null;
+            subscription.markReady();
+        }
+        staleFrom = Deadline.never();
+        subscription.resume(); // The next watch is linearizable.
+    }
+
+    /** Decides on a list that may be stale. The cached instances stay if their cluster is unknown. */
+    private boolean replacesCache(long revision) {
+        return cached.list("instances").isEmpty()
+                || cached.number("clusterId") == clusterId && revision > cached.number("revision")
+                        && listed.values().stream().anyMatch(options::selects);
+    }
+
+    /** Publishes and returns the listed instances, or else the last known instances. */
+    private List<Json> select(List<String> lost) {
         if (listed.isEmpty()) {
             usable.keySet().retainAll(Set.copyOf(lost));
             usable.values().removeIf(instance -> instance.flag("strictHealth"));
@@ -225,14 +264,7 @@ public final class Resolver implements AutoCloseable {
         List<Json> selected = usable.values().stream().filter(options::selects).toList();
         setLastKnown(listed.isEmpty() ? selected.size() : 0);
         publish(selected);
-        if (hasOpened) {
-            confirm(selected);
-        } else {
-            hasOpened = true;
-            cachedAt = null;
-            subscription.resume(); // The next watch is linearizable.
-            subscription.markReady();
-        }
+        return selected;
     }
 
     private void setLastKnown(int count) {
@@ -251,15 +283,18 @@ public final class Resolver implements AutoCloseable {
         listeners.publish(instances);
     }
 
-    private void confirm(List<Json> selected) {
-        confirmedInstances = selected;
+    private void confirm(List<Json> selected, long revision) {
+        confirmedData = Json.object().put("instances", selected).put("revision", revision)
+                .put("clusterId", clusterId);
         if (!isConfirmed) {
             subscription.markCurrent();
             cachedAt = null;
+            cached = Json.object();
+            staleFrom = Deadline.never();
             isConfirmed = true;
             cache.ifPresent(CacheWriter::readSucceeded);
         }
         cache.ifPresent(CacheWriter::changed);
-        firstConfirmation.complete(null);
+        subscription.markReady();
     }
 }

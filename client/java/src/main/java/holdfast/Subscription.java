@@ -58,9 +58,18 @@ final class Subscription {
 
     /** Starts the first feed, or replaces a feed that has ended. */
     void start(String kind, Feed.Listener listener) {
+        start(kind, listener, core.multiplexer()::add);
+    }
+
+    /** Starts the first feed after a read. The feed may wait for other watches, to share their stream. */
+    void startDeferred(String kind, Feed.Listener listener) {
+        start(kind, listener, core.multiplexer()::defer);
+    }
+
+    private void start(String kind, Feed.Listener listener, Consumer<Feed> open) {
         feed = new Feed(kind, listener, this::fail);
         core.discovery().start();
-        resume();
+        open.accept(feed);
         if (ended.isDone()) {
             core.multiplexer().close(feed);
         }
@@ -82,6 +91,11 @@ final class Subscription {
         if (!ended.isDone()) {
             ready.complete(null);
         }
+    }
+
+    /** Waits until the subscription is ready or has ended, but does not end it at the deadline. */
+    void awaitReadyOrEnded(Deadline deadline) throws InterruptedException {
+        Tasks.completes(ready, deadline);
     }
 
     /** Ends the subscription unless it becomes ready in time. */
