@@ -25,11 +25,14 @@ export class Cache<T> {
   #hasRead = false;
   #isFailing = false;
 
-  /** When the signal aborts, the cache writes its pending changes and stops. */
-  constructor(core: Core, path: string, query: object, signal: Signal) {
+  /**
+   * When the signal aborts, the cache writes its pending changes and stops. A `layout` is written into the
+   * query, so that older releases ignore data that they cannot parse. Files without the layout are read too.
+   */
+  constructor(core: Core, path: string, query: object, signal: Signal, layout?: number) {
     this.#core = core;
     this.#path = resolve(path);
-    this.#query = { language: "typescript", ...query };
+    this.#query = { language: "typescript", ...query, layout };
     this.#scope = new Scope(signal);
     onAbort(this.#scope.signal, () => void this.#write());
   }
@@ -90,7 +93,8 @@ export class Cache<T> {
   }
 
   #read(): Promise<Contents> {
-    return this.#core.accessFile(() => readCacheFile(this.#path, this.#query));
+    const queries = [this.#query, { ...this.#query, layout: undefined }];
+    return this.#core.accessFile(() => readCacheFile(this.#path, queries));
   }
 
   async #maintain(): Promise<void> {

@@ -21,8 +21,8 @@ function headerOf(body: Buffer): string {
   return `holdfast-cache 1 ${createHash("sha256").update(body).digest("hex")}\n`;
 }
 
-/** Rejects with the reason if the file is unusable. */
-export async function readCacheFile(path: string, query: object): Promise<Contents> {
+/** Rejects with the reason if the file is unusable, or has none of the queries. */
+export async function readCacheFile(path: string, queries: readonly object[]): Promise<Contents> {
   const bytes = await readTrusted(path);
   const bodyStart = bytes.indexOf("\n") + 1;
   const body = bytes.subarray(bodyStart);
@@ -31,9 +31,8 @@ export async function readCacheFile(path: string, query: object): Promise<Conten
   if (!isObject(json) || typeof json["currentAtMs"] !== "number") {
     throw new Error("it is damaged or has another format");
   }
-  if (JSON.stringify(json["query"]) !== JSON.stringify(query)) {
-    throw new Error("it belongs to another prefix, service, filter or SDK");
-  }
+  const query = queries.find((one) => JSON.stringify(one) === JSON.stringify(json["query"]));
+  if (!query) throw new Error("it belongs to another prefix, service, filter or SDK");
   return { query, currentAtMs: json["currentAtMs"], data: json["data"] };
 }
 

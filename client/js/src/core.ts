@@ -11,7 +11,7 @@ import { Subscription } from "./subscription.js";
 import { backoffMs, keepAlive, now } from "./time.js";
 import type { CallOptions } from "./types.js";
 import { callChecks, type Check, fields } from "./validate.js";
-import { ignore, type Limits, pause, Scope, type Signal } from "./waiting.js";
+import { ignore, type Limits, pause, Scope, Semaphore, type Signal } from "./waiting.js";
 
 const RESTART_PAUSE_MS = 1000;
 const MAX_RESTART_PAUSE_MS = 5000;
@@ -25,6 +25,8 @@ export class Core {
   readonly writer: Writer;
   readonly streams: Multiplexer;
   readonly claims: Claims;
+  /** Resolvers that start together share one connection. */
+  readonly resolverReads = new Semaphore(1);
   #fileAccess = Promise.resolve();
 
   constructor(readonly config: Config) {
@@ -87,6 +89,7 @@ export class Core {
     this.rpc.onContact = ignore;
     const { closing } = this.lifetime;
     const subscription = new Subscription(this.streams);
+    subscription.defer();
     this.supervise("the discovery of members", closing, () => subscription.run({
       describe: () => ({ cluster: {} }),
       receive: ({ name, data }) => {

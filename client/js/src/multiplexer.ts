@@ -15,6 +15,9 @@ const MAX_PINNED_STREAMS = 32;
 /** This many pinned streams may outlast a shortage, in addition to one per MAX_WATCHES. */
 const LASTING_PINNED_STREAMS = 3;
 const BUSY_PAUSE_MS = 20;
+/** Deferred watches open after this time without a starting call or a new deferred watch. */
+const QUIET_MS = 100;
+const MAX_DEFERRAL_MS = 1000;
 const CONSOLIDATION_MS = 1000;
 const CONSOLIDATION_MS_PER_WATCH = 10;
 /** After this time, further changes to the set of watches do not postpone a consolidation. */
@@ -27,21 +30,28 @@ const MINUTE_MS = 60_000;
  * A stream cannot be changed, so new watches open a new stream. That stream absorbs the streams that are
  * no larger, like the carry of a binary counter, so n watches cost O(n log n) openings and O(log n)
  * connections. The remaining streams are consolidated when the set of watches has stopped changing.
+ *
+ * A watch that follows a first read is deferred while the program is still starting, so that a start opens
+ * one stream.
  */
 export class Multiplexer {
   readonly #rpc: Rpc;
   readonly #watchers = new Set<Watcher>();
   /** New and failed watches, which open together. */
   readonly #pending = new Set<Watcher>();
+  readonly #deferred = new Set<Watcher>();
   /** Groups of watches that each wait for a stream of their own. */
   readonly #batches: Watcher[][] = [];
   /** In the order of opening. */
   readonly #streams = new Set<WatchStream>();
   readonly #opening = new Alarm(() => { this.#open(); });
+  readonly #deferral = new Alarm(() => { this.#openDeferred(); });
   readonly #consolidation = new Alarm(() => { this.#consolidate(); });
   readonly #rebalancing = new Alarm(() => { this.#rebalance(); });
   /** New streams skip this many addresses, because members had no capacity for a watch. */
   #detour = 0;
+  #startingCalls = 0;
+  #deferredUntil: number | undefined;
   #firstChangeAt: number | undefined;
   #maxRequestBytes = MAX_REQUEST_BYTES;
   /** Shared by the watches that fail together, because the minimum of many random pauses is not random. */
@@ -54,19 +64,47 @@ export class Multiplexer {
     };
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: Watcher, isDeferred: boolean): void {
     this.#watchers.add(watcher);
-    this.#pending.add(watcher);
-    this.#opening.advance(0);
+    this.#deferred.add(watcher);
+    this.#deferredUntil ??= now() + MAX_DEFERRAL_MS;
+    if (isDeferred) this.#scheduleDeferred();
+    else this.#openDeferred();
+  }
+
+  /** Waits for a first read or a registration, which more watches are likely to follow. */
+  async starting<T>(call: Promise<T>): Promise<T> {
+    this.#startingCalls++;
+    this.#scheduleDeferred();
+    try {
+      return await call;
+    } finally {
+      this.#startingCalls--;
+      this.#scheduleDeferred();
+    }
   }
 
   remove(watcher: Watcher): void {
     this.#watchers.delete(watcher);
     this.#pending.delete(watcher);
+    this.#deferred.delete(watcher);
     this.#detach(watcher);
     watcher.isCurrent = false;
     this.#scheduleConsolidation();
     if (this.#watchers.size === 0) this.#rebalancing.cancel();
+  }
+
+  #scheduleDeferred(): void {
+    if (this.#deferredUntil === undefined) return;
+    this.#deferral.set(Math.min(this.#deferredUntil - now(), this.#startingCalls > 0 ? Infinity : QUIET_MS));
+  }
+
+  #openDeferred(): void {
+    for (const watcher of this.#deferred) this.#pending.add(watcher);
+    this.#deferred.clear();
+    this.#deferredUntil = undefined;
+    this.#deferral.cancel();
+    this.#opening.advance(0);
   }
 
   #detach(watcher: Watcher): void {

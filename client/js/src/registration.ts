@@ -82,7 +82,8 @@ export class Registration implements AsyncDisposable {
     const registration = new Registration(core, service, options);
     try {
       if (!(options.outlastOutages && core.rpc.hasAwaitedOutage)) {
-        await registration.#inTurn(limits, () => registration.#registerWithLease(limits));
+        const registering = registration.#inTurn(limits, () => registration.#registerWithLease(limits));
+        await core.streams.starting(registering);
       }
     } catch (error) {
       if (!options.outlastOutages || !isOutage(error) || limits.signal.aborted) {

@@ -50,8 +50,33 @@ export const resolverChecks = {
   tags: check.arrayOf(check.text), near: check.text, onChange: check.callback, cacheFile: check.nonEmptyText,
 };
 
-/** The search for a stale list starts early, because it may have to try several hung members. */
-const STALE_READ_DELAY_MS = 200;
+/** The first read leaves a hung member as soon as a stream would. */
+const READ_TIMEOUT_MS = 1500;
+/** The longest wait for the first reads of other resolvers. */
+const MAX_READ_WAIT_MS = 500;
+const CACHE_LAYOUT = 2;
+
+/** Where a list was current. A read does not report the cluster ID. */
+interface Origin { readonly clusterId?: string | undefined; readonly revision: wire.Int64 }
+
+interface Batch {
+  readonly changes: wire.InstanceChange[];
+  readonly lost: string[];
+  readonly isWhole: boolean;
+  readonly origin: Origin;
+}
+
+interface CachedList extends Origin { readonly instances: wire.Instance[] }
+/** Files without a layout contain only the instances. */
+type Stored = CachedList | wire.Instance[];
+
+function toCachedList(stored: Stored): CachedList {
+  return Array.isArray(stored) ? { instances: stored, revision: 0 } : stored;
+}
+
+function toChanges(instances: wire.Instance[]): wire.InstanceChange[] {
+  return instances.map((instance) => ({ instance, removed: false }));
+}
 
 function toInstance(json: wire.Instance): Instance {
   const { id, address, port, weight, health, tags, zone, version } = json;
@@ -74,8 +99,7 @@ function skipUnchanged(onChange: OnChange): OnChange {
 }
 
 /** Reports complete batches of changes. The first batch of each stream is the whole list. */
-function batchesOf(service: string, linearizable: boolean,
-  report: (changes: wire.InstanceChange[], lost: string[], isWhole: boolean) => void): Source {
+function batchesOf(service: string, linearizable: boolean, report: (batch: Batch) => void): Source {
   let clusterId: wire.Int64 | undefined;
   let parts: wire.InstanceChange[][] = [];
   let isWhole = true;
@@ -84,13 +108,14 @@ function batchesOf(service: string, linearizable: boolean,
       ({ service: { service, routable: true, ...linearizable && { linearizable, clusterId } } }),
     receive({ name, data }) {
       if (name === "started") {
-        clusterId ??= data.clusterId;
+        clusterId = linearizable ? clusterId ?? data.clusterId : data.clusterId;
         parts = [];
         isWhole = true;
       } else if (name === "service") {
         parts.push(data.changes);
         if (!data.complete) return;
-        report(parts.splice(0).flat(), data.lost, isWhole);
+        const origin = { clusterId: String(clusterId), revision: data.revision };
+        report({ changes: parts.splice(0).flat(), lost: data.lost, isWhole, origin });
         isWhole = false;
       }
     },
@@ -106,9 +131,11 @@ export class Resolver implements Disposable {
   readonly #service: string;
   readonly #tags: readonly string[];
   readonly #onChange: Listener<readonly Instance[]> | undefined;
-  readonly #cache: Cache<wire.Instance[]> | undefined;
+  readonly #cache: Cache<Stored> | undefined;
   readonly #scope: Scope;
   readonly #subscription: Subscription;
+  /** Aborts when the first read has failed. */
+  readonly #readFailed = new Scope();
   readonly #routable = new Map<string, wire.Instance>();
   /** The instances that may be used if their leases turn out to have expired together. */
   #fallback = new Map<string, wire.Instance>();
@@ -126,7 +153,8 @@ export class Resolver implements Disposable {
     this.#subscription = new Subscription(core.streams);
     this.#onChange = onChange && new Listener("onChange", core.config.warn, signal, skipUnchanged(onChange));
     const query = { service, tags: this.#tags };
-    this.#cache = cacheFile === undefined ? undefined : new Cache(core, cacheFile, query, signal);
+    this.#cache = cacheFile === undefined ? undefined
+      : new Cache(core, cacheFile, query, signal, CACHE_LAYOUT);
   }
 
   /** @internal */
@@ -135,7 +163,8 @@ export class Resolver implements Disposable {
     const resolver = new Resolver(core, service, options);
     let firstRun: Promise<void> | undefined;
     const first = new Promise<void>((resolve, reject) => {
-      firstRun = resolver.#loadFallback().then(() => resolver.#watch(resolve));
+      firstRun = resolver.#loadFallback().then(() => core.streams.starting(resolver.#read(core)))
+        .then((list) => resolver.#watch(resolve, list));
       firstRun.catch(reject);
     });
     try {
@@ -198,17 +227,36 @@ export class Resolver implements Disposable {
 
   /** The first list may report the cached instances as lost. */
   async #loadFallback(): Promise<void> {
-    for (const instance of await this.#cache?.peek() ?? []) this.#fallback.set(instance.id, instance);
+    const { instances } = toCachedList(await this.#cache?.peek() ?? []);
+    for (const instance of instances) this.#fallback.set(instance.id, instance);
   }
 
-  /** Waits for the first linearizable list. Falls back to the cache file, and then to any member's list. */
+  /** Makes one attempt. Without a result, the watch supplies the first list, retries and reports errors. */
+  async #read({ rpc, resolverReads }: Core): Promise<Batch | undefined> {
+    const { signal } = this.#scope;
+    const request = { service: this.#service, routable: true, page: {} };
+    const page = await resolverReads.run({ signal, deadline: now() + MAX_READ_WAIT_MS }, rpc.timedOut, () => {
+      // An attempt gets half of the call's time.
+      const deadline = now() + 2 * (READ_TIMEOUT_MS + 2 * rpc.transport.linkDelayMs);
+      // A member without a leader can still supply the stale list.
+      const call = { signal, deadline, neverPauses: true, keepsMember: true };
+      return rpc.call("registry/resolve", request, call);
+    }).catch(() => { this.#readFailed.abort(); });
+    // Only the watch reports the lost instances, and shows a list with several pages at one revision.
+    if (!page || page.instances.length === 0 || page.next) return undefined;
+    const { instances, revision } = page;
+    return { changes: toChanges(instances), lost: [], isWhole: true, origin: { revision } };
+  }
+
+  /** Waits for the first linearizable list. Falls back to the cache file or to any member's list. */
   async #start(core: Core, first: Promise<void>, limits: Limits): Promise<void> {
     const { rpc } = core;
     // An empty file does not end the wait, because a member without a leader may list instances.
-    if (rpc.hasAwaitedOutage && await succeeds(this.#startFromCache(rpc.timedOut(), true))) return;
+    const hasInstances = ({ instances }: CachedList): boolean => instances.length > 0;
+    if (rpc.hasAwaitedOutage && await succeeds(this.#startFromCache(rpc.timedOut(), hasInstances))) return;
     const opening = new Scope(limits.signal);
     const untilAborted = { ...limits, deadline: Infinity };
-    let staleList: wire.InstanceChange[] | undefined;
+    let staleList: Batch | undefined;
     try {
       const reading = this.#readStaleList(core, opening.signal, (now() + limits.deadline) / 2);
       const current = first.then(() => undefined);
@@ -221,34 +269,44 @@ export class Resolver implements Disposable {
       opening.abort();
     }
     try {
-      const loading = this.#startFromCache(rpc.timedOut(), staleList !== undefined);
+      const loading = this.#startFromCache(rpc.timedOut(), (cached) =>
+        !staleList || (hasInstances(cached) && !this.#supersedes(staleList, cached)));
       await rpc.within(Promise.race([first, loading]), untilAborted);
       if (!this.#hasCurrentList) rpc.hasAwaitedOutage = true;
     } catch (error) {
       if (!staleList || !hasCode(error, "unavailable")) throw error;
-      if (!this.#hasCurrentList) this.#apply(staleList, new Set());
+      if (this.#hasCurrentList) return;
+      rpc.hasAwaitedOutage ||= this.#fallback.size > 0; // The file had instances.
+      this.#apply(staleList.changes, new Set());
     }
   }
 
-  async #startFromCache(cause: RejectedError, needsInstances: boolean): Promise<void> {
+  /** True if the member's list is not empty, and is a newer list of the cache file's cluster. */
+  #supersedes({ changes, origin }: Batch, cached: Origin): boolean {
+    return changes.some(({ instance, removed }) => !removed && this.#matches(instance))
+      && origin.clusterId === cached.clusterId && BigInt(origin.revision) > BigInt(cached.revision);
+  }
+
+  async #startFromCache(cause: RejectedError, isPreferred: (cached: CachedList) => boolean): Promise<void> {
     if (!this.#cache) throw cause;
-    await this.#cache.load(cause, (instances, currentAt) => {
-      if (this.#hasCurrentList || (needsInstances && instances.length === 0)) {
-        throw new Error("a member's list takes precedence");
-      }
-      this.#apply(instances.map((instance) => ({ instance, removed: false })), new Set());
+    await this.#cache.load(cause, (stored, currentAt) => {
+      const cached = toCachedList(stored);
+      if (this.#hasCurrentList || !isPreferred(cached)) throw new Error("a member's list takes precedence");
+      this.#apply(toChanges(cached.instances), new Set());
       this.#subscription.confirm(currentAt);
     });
   }
 
   /** Reads the list of any member, and returns it no earlier than the time `useAt`. */
-  async #readStaleList({ streams }: Core, signal: Signal, useAt: number):
-      Promise<wire.InstanceChange[]> {
-    await pause(Math.min(STALE_READ_DELAY_MS, useAt - now()), signal);
+  async #readStaleList({ streams }: Core, signal: Signal, useAt: number): Promise<Batch | undefined> {
+    // The search starts early, because it may have to try several hung members. It shares the stream of the
+    // linearizable watch, so both reach the same members without another connection.
+    await pause(useAt - now(), new Scope(signal, this.#readFailed.signal).signal);
+    signal.throwIfAborted(); // Even a watch that ends immediately would open the deferred watches.
     const reading = new Scope(signal);
-    let list: wire.InstanceChange[] = [];
-    await new Subscription(streams).run(batchesOf(this.#service, false, (changes) => {
-      list = changes;
+    let list: Batch | undefined;
+    await new Subscription(streams).run(batchesOf(this.#service, false, (batch) => {
+      list = batch;
       reading.abort();
     }), reading.signal);
     await pause(useAt - now(), signal);
@@ -256,28 +314,38 @@ export class Resolver implements Disposable {
     return list;
   }
 
-  async #watch(onUpdate: () => void): Promise<void> {
-    const source = batchesOf(this.#service, true, (changes, lost, isWhole) => {
+  async #watch(onUpdate: () => void, firstList?: Batch): Promise<void> {
+    const receive = ({ changes, lost, isWhole, origin }: Batch): void => {
       if (isWhole) {
         this.#routable.clear();
         this.#subscription.confirm();
         this.#hasCurrentList = true;
         this.#cache?.readSucceeded();
       }
-      this.#apply(changes, new Set(lost));
+      const instances = this.#apply(changes, new Set(lost));
+      this.#cache?.store(() => ({ data: { ...origin, instances }, ageMs: this.ageMs }));
       onUpdate();
-    });
+    };
+    if (firstList) {
+      receive(firstList);
+      this.#subscription.defer();
+    }
     try {
-      await this.#subscription.run(source, this.#scope.signal);
+      await this.#subscription.run(batchesOf(this.#service, true, receive), this.#scope.signal);
     } catch (error) {
       await this.#cache?.deleteIfDenied(error);
       throw error;
     }
   }
 
-  #apply(changes: wire.InstanceChange[], lost: Set<string>): void {
+  #matches({ tags }: wire.Instance): boolean {
+    return this.#tags.every((tag) => tags.includes(tag));
+  }
+
+  /** Returns the new list. */
+  #apply(changes: wire.InstanceChange[], lost: Set<string>): wire.Instance[] {
     for (const { instance, removed, unroutable } of changes) {
-      const matches = this.#tags.every((tag) => instance.tags.includes(tag));
+      const matches = this.#matches(instance);
       if (removed || !matches) this.#routable.delete(instance.id);
       else this.#routable.set(instance.id, instance);
       if (unroutable || (!removed && !matches)) this.#fallback.delete(instance.id);
@@ -290,7 +358,7 @@ export class Resolver implements Disposable {
     this.picker.update(this.#instances);
     this.#setLastKnown(this.#routable.size === 0 && data.length > 0);
     this.#onChange?.update(this.#instances);
-    if (this.#hasCurrentList) this.#cache?.store(() => ({ data, ageMs: this.ageMs }));
+    return data;
   }
 
   #setLastKnown(isLastKnown: boolean): void {

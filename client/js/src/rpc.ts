@@ -46,6 +46,8 @@ export interface Call extends Limits {
   readonly mayBorrow?: boolean;
   /** If true, a failure starts neither an outage nor a login, which the application could notice. */
   readonly isQuiet?: boolean;
+  /** If true, the client stays on a member that responds with a temporary error. */
+  readonly keepsMember?: boolean;
   /** Runs after each attempt that may have taken effect. */
   readonly onAmbiguous?: () => void;
   /** The retry loop sets this field once an attempt of a write may have taken effect. */
@@ -265,7 +267,10 @@ export class Rpc {
     try {
       return await this.#send(attempt, route);
     } catch (error) {
-      if (!signal.aborted) this.#failed(route, token, error, call.isQuiet);
+      const stays = call.keepsMember && error instanceof Failure && error.kind === "temporary"
+        && error.symptom === "other" && error.suggestsAnotherMember;
+      if (stays) this.#lastProblem = error.message;
+      else if (!signal.aborted) this.#failed(route, token, error, call.isQuiet);
       throw error;
     }
   }

@@ -183,11 +183,13 @@ export class Settings<T = unknown> extends Values implements Disposable {
   }
 
   async #read(limits: Limits): Promise<Position> {
-    const { revision, epoch, entries } = await readRange(this.#core.rpc, range(this.#prefix, true), limits);
+    const reading = readRange(this.#core.rpc, range(this.#prefix, true), limits);
+    const { revision, epoch, entries } = await this.#core.streams.starting(reading);
     const position = { startRevision: revision + 1n, epoch };
     const isKept = entries.length === 0 && await this.#keepIfLost(limits);
     if (!isKept) this.#advance(revision, Entries.from(entries), position);
     this.#subscription.confirm();
+    this.#subscription.defer();
     this.#cache?.readSucceeded();
     return this.#position = position;
   }

@@ -17,6 +17,7 @@ export class Subscription {
   #watcher: Watcher | undefined;
   #confirmed = new Instant();
   #isEstablished = false;
+  #isDeferred = false;
   #deniedAt: number | undefined;
   #logins = 0;
 
@@ -39,6 +40,11 @@ export class Subscription {
     this.#confirmed = at;
   }
 
+  /** Lets the first watch wait for other watches. The caller has just read the state, which is current. */
+  defer(): void {
+    this.#isDeferred = !this.#watcher;
+  }
+
   /** Feeds the source until the signal aborts. Rejects with RejectedError if the watch cannot continue. */
   async run(source: Source, signal: Signal): Promise<void> {
     const scope = new Scope(signal);
@@ -52,7 +58,9 @@ export class Subscription {
       else if (!this.#canRetry(error)) scope.abort(error.toRejection());
     });
     this.#confirmed = this.#lastConfirmed();
-    this.#streams.add(this.#watcher = watcher);
+    watcher.isCurrent = this.#isDeferred;
+    this.#streams.add(this.#watcher = watcher, this.#isDeferred);
+    this.#isDeferred = false;
     await new Promise<void>((resolve) => onAbort(scope.signal, () => {
       this.#streams.remove(watcher);
       resolve();

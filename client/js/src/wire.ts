@@ -52,6 +52,7 @@ export interface Instance {
 }
 
 export interface InstanceChange { instance: Instance; removed: boolean; unroutable?: boolean }
+interface ServiceChanges { changes: InstanceChange[]; revision: Int64; complete: boolean; lost: string[] }
 
 /** The response of each method. */
 export interface Responses {
@@ -78,6 +79,7 @@ export interface Responses {
   "registry/deregister": object;
   "registry/mark": object;
   "registry/register": { revision: Int64 };
+  "registry/resolve": { instances: Instance[]; revision: Int64; next?: object };
 }
 
 export type Method = keyof Responses;
@@ -93,7 +95,7 @@ type NamedEvent =
   | { name: "started"; data: { clusterId: Int64 } }
   | { name: "watching"; data: { startRevision: Int64; seen?: { clusterId: Int64; epoch: Int64 } } }
   | { name: "keys"; data: { changes: Change[]; nextRevision: Int64; epoch: Int64; more: boolean } }
-  | { name: "service"; data: { changes: InstanceChange[]; complete: boolean; lost: string[] } }
+  | { name: "service"; data: ServiceChanges }
   | { name: "locks"; data: { locks: LockState[] } }
   | { name: "claims"; data: { claims: Claim[]; revision: Int64; snapshot: boolean; more: boolean } }
   | { name: "cluster"; data: { endpoints: string[] } }

@@ -28,7 +28,7 @@ from ._runtime import FORK_GUARD, AtClose, Runtime, reject_green_threads, requir
 from ._session import Writer
 from ._streams import Streams, Watcher
 from ._transport import Transport
-from ._waiting import Signal
+from ._waiting import Signal, Slots
 
 T = TypeVar("T")
 _EXIT_TIMEOUT = 2
@@ -84,6 +84,7 @@ class Resource:
 
 class _Discovery(Watcher):
     is_discovery = True
+    is_deferred = True
 
     def __init__(self, members: Members) -> None:
         self._members = members
@@ -108,6 +109,7 @@ class Core:
         self.transport = Transport(self.runtime, options)
         self.leases = Leases(self.runtime, self.transport)
         self.streams = Streams(self.runtime, self.transport)
+        self.resolver_reads = Slots(1)  # Resolvers that start together share one connection.
         self.claims = Claims(self.runtime, self.transport, self.streams)
         self.writer = Writer(self.transport, self.leases, options.session_ttl)
         self.resources: set[Resource] = set()

@@ -235,7 +235,8 @@ class KeyView(View[Snapshot]):
 
     async def prepare(self) -> None:
         if self._position is None:
-            listing, position = await _read(self.core, self._keys, self.core.transport.deadline())
+            with self.core.streams.starting():
+                listing, position = await _read(self.core, self._keys, self.core.transport.deadline())
             values = {entry.key: StoredValue(entry.text) for entry in listing}
             copy = Snapshot(values, listing.revision, self._scope, position.seen())
             is_lost = not values and await self._has_lost_settings()
@@ -245,7 +246,7 @@ class KeyView(View[Snapshot]):
                 self._withhold(copy)
             else:
                 self._receive(copy)
-            self._position = position
+            self._position, self.is_deferred = position, not self._has_watched
 
     def request(self) -> Json:
         self._assembler = _Assembler(self._keys, self._position)

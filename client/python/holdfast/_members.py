@@ -92,11 +92,16 @@ class Loan:
         self.connection = connection
         self.use = use
         self.is_muted = False
+        self.keeps_member = False
         self._generation = endpoint.generations[use]
 
     def mute(self) -> None:
         """Keeps a failure of this attempt from being reported as an outage."""
         self.is_muted = True
+
+    def keep_member(self) -> None:
+        """Keeps the client on the member after an error response. A member that does not respond is still left."""
+        self.keeps_member = True
 
     def is_current(self) -> bool:
         """False if another attempt has left the endpoint since this connection last worked."""

@@ -14,6 +14,7 @@ from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of
                       unavailable)
 from ._lease_state import Lease
 from ._leases import send_in_order
+from ._members import FIRST_EVENT_TIMEOUT, Loan
 from ._model import Health, Instance, Json, instance_from
 from ._options import Path
 from ._rotation import Rotation
@@ -26,7 +27,7 @@ from ._waiting import BackgroundBackoff, Backoff, Signal
 _RETRY_PAUSE = 0.2
 _ABSENT_CODES = {"service_not_found", "instance_not_found", "not_holder", "lease_not_found"}
 _MAX_DEPARTED = 10_000
-_FALLBACK_DELAY = 0.25
+_MAX_READ_WAIT = 0.5  # for the reads of other resolvers
 InstanceListener = Callable[[tuple[Instance, ...]], object]
 
 
@@ -81,7 +82,8 @@ class Registrar(Resource):
         try:
             if self._outlasts_outages and outage.was_awaited:
                 raise unavailable(outage.describe())
-            await self._register(deadline)
+            with self.core.streams.starting():
+                await self._register(deadline)
         except HoldfastError as error:
             if not (self._outlasts_outages and is_transient(error)):
                 raise
@@ -301,7 +303,9 @@ class ServiceView(View[Rotation]):
         self.service = service
         self.state = Rotation(())
         self._linearizable = linearizable
-        self._is_from_open_stream = False
+        self._must_read = linearizable
+        self._has_read_failed = False
+        self._is_current = False
         self._has_logged_last_known = False
         self._cluster_id = 0
         self._listed: dict[str, Instance] = {}
@@ -311,7 +315,7 @@ class ServiceView(View[Rotation]):
 
     def is_stale(self) -> bool:
         stream = self.stream  # None while the watch moves to another stream
-        return not self._is_from_open_stream or bool(stream and not stream.has_leader) or self.error is not None
+        return not self._is_current or bool(stream and not stream.has_leader) or self.error is not None
 
     def _encode(self, state: Rotation) -> Json:
         return {"instances": [dataclasses.asdict(one) for one in state.instances]}
@@ -327,12 +331,15 @@ class ServiceView(View[Rotation]):
             with contextlib.suppress(Exception):  # An unusable file is reported only if the start depends on it.
                 data, _ = await self.core.runtime.in_thread(self._cache.load)
                 self._listed = {one.id: one for one in self._decode(data).instances}
+                self._origin = {name: data[name] for name in ("clusterId", "revision")}  # Older files lack both.
         await super()._open(deadline)
 
     async def _await_open(self, deadline: float) -> None:
         halfway = (now() + deadline) / 2
-        # The fallback is requested early, because hung members can take up the second half of the time.
-        if not await self.changed.until(lambda: self.is_open or self.error, min(halfway, now() + _FALLBACK_DELAY)):
+        # The fallback is requested early, because hung members can take up the second half of the time. It
+        # shares the stream of the linearizable watch, so both reach the same members without another connection.
+        await self.changed.until(lambda: self.is_open or self.error or self._has_read_failed, halfway)
+        if not self.is_open and not self.error:
             await self._fall_back(halfway, deadline)
         await super()._await_open(deadline)
 
@@ -348,12 +355,49 @@ class ServiceView(View[Rotation]):
         if not self.is_open:
             self._check_denial(fallback.error)
         if fallback.is_open and not await self.changed.until(lambda: self.is_open or self.error, halfway):
-            if self._prefers_cache():
+            if self._prefers_cache() and fallback._supersedes(self._origin):
+                self.core.transport.outage.was_awaited = True
+            elif self._prefers_cache():
                 with contextlib.suppress(HoldfastError):
                     await self._fall_back_to_cache(unavailable("no member with a leader has responded"))
             if not self.is_open and not self.error:
                 self._listed = fallback._listed
                 self.publish(fallback.state)
+
+    def _supersedes(self, cached: Json) -> bool:
+        """True if this list is not empty, and is a newer list of the cache file's cluster."""
+        is_same_cluster = self._origin["clusterId"] == cached.get("clusterId")
+        return bool(self.state.instances and is_same_cluster and self._origin["revision"] > cached["revision"])
+
+    async def prepare(self) -> None:
+        if not self._must_read:
+            return
+        self._must_read = False
+        with self.core.streams.starting():
+            page = await self._read()
+        # Only the watch reports the lost instances, and shows a list with several pages at one revision.
+        if page.get("instances") and not page.get("next"):
+            self._batch = {one["id"]: {"instance": one, "removed": False} for one in page["instances"]}
+            self._apply([], int(page["revision"]))
+            self.is_deferred = True
+        elif not page:
+            self._has_read_failed = True
+            self.is_deferred = not self.is_open  # The fallback opens the stream for both watches.
+            self.changed.notify()
+
+    async def _read(self) -> Json:
+        """Makes one attempt, which leaves a hung member as soon as a stream would. The watch retries and reports errors."""
+        transport, request = self.core.transport, {"service": self.service, "routable": True, "page": {}}
+        if not await self.core.resolver_reads.acquire(now() + _MAX_READ_WAIT):
+            return {}
+        try:
+            deadline = now() + FIRST_EVENT_TIMEOUT + 3 * transport.members.link_delay
+            # A member without a leader can still supply the fallback.
+            return await transport.attempt("registry/resolve", request, deadline, Loan.keep_member)
+        except HoldfastError:
+            return {}
+        finally:
+            self.core.resolver_reads.release()
 
     def publish(self, state: Rotation) -> None:
         if self._linearizable and state.is_last_known != self._has_logged_last_known:
@@ -375,9 +419,9 @@ class ServiceView(View[Rotation]):
         elif name == "service":
             self._batch.update((change["instance"]["id"], change) for change in event["changes"])
             if event["complete"]:
-                self._apply(event["lost"])
+                self._apply(event["lost"], int(event["revision"]))
 
-    def _apply(self, lost: list[str]) -> None:
+    def _apply(self, lost: list[str], revision: int) -> None:
         if self._is_from_cache:
             self._listed = {one.id: one for one in self.state.instances}
         if self._is_first_batch:
@@ -395,21 +439,22 @@ class ServiceView(View[Rotation]):
             del self._departed[next(iter(self._departed))]
         last_known = (one for one in map(self._departed.get, lost) if one and not one.strict_health)
         instances = (one for one in self._listed.values() or last_known if self._tags.issubset(one.tags))
-        if self._linearizable and not self._is_from_open_stream:
+        if self._linearizable and not self._is_current:
             self._confirmed = now()
         self.state = Rotation(instances, self.state, self._near, is_last_known=not self._listed)
-        self._is_from_open_stream = True  # set before the listener runs
+        self._origin = {"clusterId": str(self._cluster_id), "revision": revision}  # The ID is 0 until the watch opens.
+        self._is_current = True  # set before the listener runs
         self.publish_confirmed(self.state)
 
     def on_forked(self, successor: Core) -> None:
-        self._is_from_open_stream = False
+        self._is_current = False
         # Each child starts at its own position.
         self.state = Rotation(self.state.instances, self.state, self._near, self.state.is_last_known)
         self.state.forget_open_calls()
         super().on_forked(successor)
 
     def recover(self, error: HoldfastError) -> bool:
-        self._is_from_open_stream = False
+        self._is_current = False
         if code_of(error) == "history_changed":  # Another cluster serves these addresses, as after a restore.
             self._cluster_id = 0
             return True

@@ -3,14 +3,17 @@
 A stream's watches are fixed when the stream opens. New watches therefore get a new stream, which absorbs the
 streams that are no larger, like the carry of a binary counter. Adding n watches one by one opens O(n log n) watches
 on O(log n) connections. The remaining streams are merged when the set of watches has stopped changing.
+
+A watch that follows a first read is deferred while the program is still starting, so that a start opens one stream.
 """
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import copy
 import math
 import random
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from ._clock import now
 from ._errors import HoldfastError, code_of, is_transient, reason_of, rejected
@@ -27,6 +30,8 @@ _MERGE_DELAY = 1
 _MERGE_DELAY_PER_WATCH = 0.01
 _MANY_STREAMS = 12  # With more streams, new watches are collected for _BATCH_DELAY.
 _BATCH_DELAY = 0.05
+_QUIET_TIME = 0.1  # Deferred watches open after this time without a starting call or a new deferred watch.
+_MAX_DEFERRAL = 1
 _MAX_PINNED_STREAMS = 32
 _LASTING_PINNED_STREAMS = 3  # may outlast a shortage, in addition to one per _MAX_WATCHES
 _HEALTHY_TIME = 1
@@ -40,6 +45,7 @@ class Watcher:
 
     is_open = True  # False while a caller waits for the first state
     is_discovery = False  # Discovery needs neither a login nor a fast failover.
+    is_deferred = False  # No caller waits for the watch, so its next attempt can wait for other watches.
     is_settled = False  # The watch has its first state on this stream, and is not inside a split event.
     was_ended = False  # A member has ended the watch, and has not accepted it since.
     stream: _Stream | None = None
@@ -115,6 +121,9 @@ class Streams:
         self._streams: list[_Stream] = []  # oldest first
         self._detour = 0  # New streams skip this many addresses, because members had no capacity for a watch.
         self._batch_timer = Timer(self._open_batch)
+        self._starting_calls = 0
+        self._deferred_until = math.inf  # finite while the batch contains a deferred watch
+        self._deferral_timer = Timer(self._open_batch)
         self._merge_timer = Timer(self._merge)
         self._spread_timer = Timer(self._spread)
 
@@ -134,12 +143,31 @@ class Streams:
         """Takes the watch off its stream until `prepare()` has returned again."""
         self._remove(watcher, None)
 
+    @contextlib.contextmanager
+    def starting(self) -> Iterator[None]:
+        """Surrounds a first read or a registration, which more watches are likely to follow."""
+        self._starting_calls += 1
+        self._schedule_deferred()
+        try:
+            yield
+        finally:
+            self._starting_calls -= 1
+            self._schedule_deferred()
+
+    def _schedule_deferred(self) -> None:
+        if (remaining := self._deferred_until - now()) < math.inf:
+            self._deferral_timer.set(remaining if self._starting_calls else min(remaining, _QUIET_TIME))
+
     async def _attempt(self, watcher: Watcher) -> HoldfastError | None:
         try:
             await watcher.prepare()
             self._results[watcher] = self._runtime.loop.create_future()
             self._batch[watcher] = None
-            if not self._batch_timer.is_set:
+            if watcher.is_deferred:
+                watcher.is_deferred = False
+                self._deferred_until = min(self._deferred_until, now() + _MAX_DEFERRAL)
+                self._schedule_deferred()
+            elif not self._batch_timer.is_set:
                 self._batch_timer.set(_BATCH_DELAY if len(self._streams) > _MANY_STREAMS else 0)
             return await self._results[watcher]
         except Exception as error:
@@ -161,7 +189,7 @@ class Streams:
             self._merge_later(postpones=not has_ended)
 
     def _open_batch(self) -> None:
-        batch, self._batch = list(self._batch), {}
+        batch, self._batch, self._deferred_until = list(self._batch), {}, math.inf
         # A watch that keeps failing must not interrupt the other watches with each retry.
         is_retry = all(watcher.was_ended for watcher in batch)
         for stream in [] if is_retry else self._unpinned()[::-1]:

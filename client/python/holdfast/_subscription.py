@@ -104,6 +104,7 @@ class View(Subscription, Generic[T]):
         self._confirmed = now()
         self._outdated_since: float | None = None  # set while `state` is older than the data of the watch
         self._cache = cache
+        self._origin: Json = {}  # further fields of the cache file's data, which describe `state`
         self._is_from_cache = False
         self._has_watched = False
         self._label = label
@@ -193,7 +194,8 @@ class View(Subscription, Generic[T]):
         self.state = state  # set first, so that no thread takes the previous state for current
         self._outdated_since, self._is_from_cache = outdated_since, False
         if self._cache:
-            self._cache.store(lambda: self._encode(state))
+            origin = self._origin
+            self._cache.store(lambda: self._encode(state) | origin)
         self.publish(state)
 
     def publish(self, state: T) -> None:

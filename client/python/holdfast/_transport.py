@@ -281,7 +281,7 @@ class Transport:
                 self.members.succeeded(loan)
             elif code_of(error) == "overloaded":
                 self.members.overloaded(loan)
-            elif _leaves_member(error):
+            elif _leaves_member(error) and not loan.keeps_member:
                 self.members.leave(loan, error)
             raise
         finally:

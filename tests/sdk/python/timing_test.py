@@ -344,6 +344,7 @@ class Settings(TimingCase):
         simulation.withheld.add("config/get")
         settings = self.pool.submit(self.client.follow, "a/")
         simulation.respond(simulation.await_request("config/get"), entries=[], epoch=1)
+        simulation.advance_to(0.1 + INSTANT)  # The watch is deferred.
         stream = simulation.await_request("streams/watch")
         simulation.send_event(stream, "started", clusterId=1)
         simulation.send_event(stream, "watching", id="0", startRevision=2, seen={"epoch": 1, "clusterId": 1})
