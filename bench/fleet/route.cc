@@ -9,7 +9,13 @@ Router::Router(Context& context) : context_(context) { rebalance(); }
 bool Router::succeeded(Route used) {
   if (used != current_) return false;
   penalties_[used.endpoint] = {{}, {}, overloaded_until(used)};
-  return std::exchange(failures_, 0) > 0;
+  forget_unreachable();
+  failures_ = 0;
+  return std::exchange(is_failing_, false);
+}
+
+void Router::forget_unreachable() {
+  for (Penalty& penalty : penalties_) penalty.is_unreachable = false;
 }
 
 void Router::leave(Route used, bool keeps_renewals) {
@@ -17,8 +23,11 @@ void Router::leave(Route used, bool keeps_renewals) {
   if (renewing_ && !keeps_renewals &&
       (used == *renewing_ || (counts && used.endpoint == renewing_->endpoint)))
     move_renewals();
+  if (!keeps_renewals) forget_unreachable();
   if (!counts) return;
+  is_failing_ = true;
   Penalty& penalty = penalties_[used.endpoint];
+  penalty.is_unreachable = keeps_renewals;
   penalty.end = context_.loop.now() + context_.back_off(penalty.length, milliseconds(50), milliseconds(2000));
   if (used.endpoint != current_.endpoint) return;
   ++failures_;
@@ -26,6 +35,7 @@ void Router::leave(Route used, bool keeps_renewals) {
 }
 
 void Router::overloaded(Route used, Duration hint) {
+  forget_unreachable();
   penalties_[used.endpoint].overloaded_until = context_.loop.now() + context_.between(hint, 2 * hint);
 }
 
@@ -43,6 +53,7 @@ std::size_t Router::best_other(bool may_be_overloaded) {
     const Instant end = penalties_[endpoint].end;
     if (endpoint == current_.endpoint || end > earliest) continue;
     if (!may_be_overloaded && penalties_[endpoint].overloaded_until > context_.loop.now()) continue;
+    if (!may_be_overloaded && penalties_[endpoint].is_unreachable) continue;
     ties = end == std::exchange(earliest, end) ? ties + 1 : 1;
     if (context_.random.below(ties) == 0) best = endpoint;
   }

@@ -25,7 +25,7 @@ class Router {
   Route current() const { return current_; }
   /// Whether there are more endpoints than failures since the last success.
   bool has_untried() const { return failures_ < penalties_.size(); }
-  bool is_failing() const { return failures_ > 0; }
+  bool is_failing() const { return is_failing_; }
   /// Returns: whether this success ends a series of failures.
   bool succeeded(Route used);
   /// Moves to another endpoint. Only the first failure of a route counts.
@@ -40,7 +40,8 @@ class Router {
   /// Records a Retry-After header. The client keeps its other connections to the endpoint.
   void overloaded(Route used, Duration hint);
   Instant overloaded_until(Route route) const { return penalties_[route.endpoint].overloaded_until; }
-  /// Returns: a detour if the current endpoint is overloaded and another is not, or else the current route.
+  /// Returns: a detour if the current endpoint is overloaded and another is neither overloaded nor
+  /// unreachable, or else the current route.
   Route avoid_overload();
 
  private:
@@ -48,16 +49,19 @@ class Router {
     Duration length{0};
     Instant end;
     Instant overloaded_until;
+    bool is_unreachable = false;  // since the last attempt that had a connection
   };
 
   /// Returns: the other endpoint whose penalty ends first, or the current endpoint if no other is eligible.
   std::size_t best_other(bool may_be_overloaded);
+  void forget_unreachable();
 
   Context& context_;
   std::vector<Penalty> penalties_;  // by endpoint
   Route current_;
   std::optional<Route> renewing_;
   std::size_t failures_ = 0;
+  bool is_failing_ = false;  // also after the failure of a detour
 };
 
 }  // namespace holdfast::bench::fleet

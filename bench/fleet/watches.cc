@@ -25,6 +25,7 @@ Watches::Watches(Context& context, Router& router, Services services)
       services_(std::move(services)),
       opening_(context.loop),
       consolidation_(context.loop),
+      ended_retry_(context.loop),
       rebalancing_(context.loop) {
   add(added_++, /*is_deferred=*/true);
 }
@@ -73,7 +74,8 @@ void Watches::schedule_opening() {
 void Watches::open_pending() {
   Set batch = std::exchange(pending_, {});
   deferred_until_ = {};
-  for (auto newest = streams_.rbegin(); newest != streams_.rend(); ++newest) {
+  const bool absorbs = (batch & ~was_ended_).any();  // A retry must not interrupt the other watches.
+  for (auto newest = streams_.rbegin(); absorbs && newest != streams_.rend(); ++newest) {
     if (newest->watches.count() > batch.count() || !can_reopen(*newest)) break;
     batch |= close(*newest);
   }
@@ -159,6 +161,7 @@ void Watches::on_event(Stream& stream, std::string_view name, std::string_view d
     return on_watch_ended(stream, data);
   } else {
     on_watch_event(name, data);
+    was_ended_ &= ~current_;
     schedule_opening();
   }
   if (now >= stream.leave_at) return on_failure(stream, {});
@@ -191,9 +194,18 @@ void Watches::on_watch_ended(Stream& stream, std::string_view data) {
   const std::size_t watch = json_number(data, "id");
   current_.reset(watch);
   if (stream.watches.reset(watch).none()) close(stream);
-  EndedWatch& ended = ended_.try_emplace(watch, context_.loop).first->second;
-  if (stream.is_healthy) ended.pause = {};
-  ended.retry.set_after(context_.back_off_in_background(ended.pause), [this, watch] { add(watch); });
+  if (stream.is_healthy) ended_pause_ = {};
+  if (ended_.none())
+    ended_retry_.set_after(context_.back_off_in_background(ended_pause_), [this] { retry_ended(); });
+  ended_.set(watch);
+  was_ended_.set(watch);
+}
+
+void Watches::retry_ended() {
+  for (std::size_t watch = 0; watch < kWatchCount; ++watch) {
+    if (ended_[watch]) add(watch);
+  }
+  ended_.reset();
 }
 
 void Watches::on_healthy(Stream& stream) {

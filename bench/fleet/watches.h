@@ -3,7 +3,6 @@
 #include <array>
 #include <bitset>
 #include <list>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -47,14 +46,6 @@ class Watches {
     bool is_healthy = false;
   };
 
-  /// The backoff of a watch that has received `ended`.
-  struct EndedWatch {
-    explicit EndedWatch(net::EventLoop& loop) : retry(loop) {}
-
-    net::Alarm retry;
-    Duration pause{0};
-  };
-
   void add(std::size_t watch, bool is_deferred = false);
   void schedule_opening();
   void open_pending();
@@ -68,6 +59,7 @@ class Watches {
   void on_event(Stream& stream, std::string_view name, std::string_view data);
   void on_watch_event(std::string_view name, std::string_view data);
   void on_watch_ended(Stream& stream, std::string_view data);
+  void retry_ended();
   void on_healthy(Stream& stream);
   void on_failure(Stream& stream, const Response& response);
 
@@ -93,7 +85,10 @@ class Watches {
   Instant failed_at_;
   Instant retry_at_;
   Duration pause_{0};
-  std::map<std::size_t, EndedWatch> ended_;
+  Set ended_;      // have received `ended`, and share one retry
+  Set was_ended_;  // have received `ended`, and no event since
+  Duration ended_pause_{0};
+  net::Alarm ended_retry_;
   bool is_leaderless_ = false;
   bool has_failed_over_ = false;
   net::Alarm rebalancing_;

@@ -222,11 +222,12 @@ func (m *members) penalize(used *route) {
 func (m *members) overloaded(used *route, hint time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	used.overloadedUntil = time.Now().Add(hint + upTo(hint))
+	used.overloadedUntil, m.unreachable = time.Now().Add(hint+upTo(hint)), nil
 }
 
-// avoidOverload returns a detour if the usual route is overloaded. If all endpoints are overloaded, it returns
-// the usual route and the time for which to avoid that route.
+// avoidOverload returns a detour if the usual route is overloaded. If all endpoints are overloaded or
+// unreachable, it returns the usual route and the time for which to avoid that route. Further attempts on a member
+// that is down would raise the backoff far beyond that time.
 func (m *members) avoidOverload(usual *route) (*route, time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -234,7 +235,7 @@ func (m *members) avoidOverload(usual *route) (*route, time.Duration) {
 	if !usual.overloadedUntil.After(now) {
 		return usual, 0
 	}
-	if e := m.best(func(e *endpoint) bool { return !e.overloadedUntil.After(now) }); e != nil {
+	if e := m.best(func(e *endpoint) bool { return !e.overloadedUntil.After(now) && !m.unreachable[e] }); e != nil {
 		return m.dialer.newDetour(e), 0
 	}
 	return usual, usual.overloadedUntil.Sub(now)

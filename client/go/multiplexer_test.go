@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -121,6 +124,31 @@ func TestStreamsAvoidAnOverloadedMember(t *testing.T) {
 		must(client.Watch(background, holdfast.Key(fmt.Sprint(i)), 0))
 	}
 	wantEqual(t, rejections.Load() <= 2, true)
+}
+
+func TestAStreamTriesAnUnreachableMemberOnceWhileTheOtherIsOverloaded(t *testing.T) {
+	t.Parallel()
+	var attempts atomic.Int32
+	rejections := make(chan int32, 100)
+	overloaded := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		rejections <- attempts.Swap(0)
+		w.Header().Set("Retry-After", "1")
+		http.Error(w, `{"error": {"code": "overloaded"}}`, http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(overloaded.Close)
+	down := must(net.Listen("tcp", "127.0.0.1:0")) // A failed handshake counts like a refused connection.
+	t.Cleanup(func() { down.Close() })
+	go func() {
+		for conn, err := down.Accept(); err == nil; conn, err = down.Accept() {
+			attempts.Add(1)
+			conn.Close()
+		}
+	}()
+	client := connect(t, holdfast.Options{Endpoints: []string{overloaded.URL, "https://" + down.Addr().String()},
+		TLS: holdfast.TLSOptions{Auto: true}, ErrorLog: log.New(io.Discard, "", 0)})
+	go client.Watch(background, holdfast.Key("k"), 0)
+	receive(t, rejections)
+	wantEqual(t, receive(t, rejections) <= 1, true)
 }
 
 func TestAStreamCanReturnMinutesAfterAFailover(t *testing.T) {
