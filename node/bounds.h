@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "base/memory_limit.h"
+#include "base/time.h"
 
 namespace holdfast::node {
 
@@ -15,6 +16,8 @@ struct Bounds {
   std::size_t proposal_bytes = limits::kMaxPendingProposalBytes;
   /// Queued for one watcher that follows, before it reads history instead.
   std::size_t watch_queue_bytes = limits::kMaxWatchQueueBytes;
+  /// What the notification of one watcher of a service delays the service's next notifications by.
+  Duration registry_pause_per_watcher = std::chrono::microseconds(500);
   MemoryLimit memory;
   /// For the old and the new state together. A larger snapshot is installed with Options::reload.
   std::uint64_t installation_bytes = UINT64_MAX;

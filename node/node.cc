@@ -42,8 +42,9 @@ void Node::linearizable_read(Duration timeout, Callback<void(Result<void>)> read
   impl_->linearizable_read(timeout, std::move(ready));
 }
 void Node::keep_alive(std::vector<LeaseId> leases, Duration timeout,
-                      Callback<void(Result<std::vector<KeptAlive>>)> done, std::vector<ClaimBelief> claims) {
-  impl_->keep_alive(std::move(leases), std::move(claims), timeout, std::move(done));
+                      Callback<void(Result<std::vector<KeptAlive>>)> done, std::vector<ClaimBelief> claims,
+                      IfUndecided if_undecided) {
+  impl_->keep_alive(std::move(leases), std::move(claims), timeout, std::move(done), if_undecided);
 }
 void Node::when_leader_known(Duration timeout, Callback<void(Result<LeaderInfo>)> done) {
   impl_->when_leader_known(timeout, std::move(done));

@@ -96,7 +96,8 @@ class Node {
   /// Renews leases, once a majority has confirmed the leader since the call came. Only on the leader.
   /// `claims` is empty, or has an entry for each lease. Errors: as linearizable_read.
   void keep_alive(std::vector<LeaseId> leases, Duration timeout,
-                  Callback<void(Result<std::vector<KeptAlive>>)> done, std::vector<ClaimBelief> claims = {});
+                  Callback<void(Result<std::vector<KeptAlive>>)> done, std::vector<ClaimBelief> claims = {},
+                  IfUndecided if_undecided = IfUndecided::kWait);
   /// What is left of a lease by this leader's clock; the full TTL on a follower.
   milliseconds remaining(LeaseId lease) const;
   /// Runs `done` once a leader is known that is not silent, and where clients reach it, at once if so; or

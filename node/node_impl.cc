@@ -264,7 +264,7 @@ void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
 }
 
 void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
-                            KeepAlives::Done done) {
+                            KeepAlives::Done done, IfUndecided if_undecided) {
   const Instant deadline = deadline_of(timeout, now());
   if (HOLDFAST_SEEDED_BUG(keepalive_before_the_no_op) && is_leader() && !is_serving_leader_) {
     lease_clock_.start(machine_->leases(), now());
@@ -272,11 +272,11 @@ void Node::Impl::keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief
                               std::move(done));
   }
   const std::size_t weight = leases.size();
-  auto ready = [this, leases = std::move(leases), claims = std::move(claims), deadline,
+  auto ready = [this, leases = std::move(leases), claims = std::move(claims), deadline, if_undecided,
                 done = std::move(done)](Result<void> confirmed) mutable {
     if (!confirmed) return done(fail(confirmed.error()));
     keep_alives_.renew(judge_claims(*machine_, leases, claims, cluster_time(now())), deadline, now(),
-                       std::move(done));
+                       std::move(done), if_undecided);
   };
   if (HOLDFAST_SEEDED_BUG(keepalive_without_asking) && is_serving_leader_) return ready({});
   if (shutdown_.has_begun()) return ready(fail(shutdown_.error()));

@@ -56,7 +56,7 @@ class Node::Impl final : public DriverListener {
   Result<DryRun> dry_run(state::Command command, const Growth& earlier);
   void linearizable_read(Duration timeout, Reads::Ready ready);
   void keep_alive(std::vector<LeaseId> leases, std::vector<ClaimBelief> claims, Duration timeout,
-                  KeepAlives::Done done);
+                  KeepAlives::Done done, IfUndecided if_undecided);
   void when_leader_known(Duration timeout, LeaderWaiters::Done done);
   void change_membership(raft::Membership target, Duration timeout, MembershipCalls::Changed done,
                          std::string user);

@@ -47,6 +47,10 @@ void Call::begin() {
       !accepted)
     return finish(fail(std::move(accepted.error())));
   ordering_.start();
+  if (const auto* const renewal = std::get_if<KeepAlive>(&request_)) {
+    if (const auto when = context_.renewal_ticks.start_of(*renewal, options_, metrics_.started()))
+      return context_.renewal_ticks.wait(*when, guard([this] { retry(); }));
+  }
   if (options_.at_once || !must_await_own_writes()) return attempt();
   // Half of the timeout remains for the read itself.
   context_.read_fence.hold(remaining() / 2, guard([this] { retry(); }));
@@ -178,7 +182,9 @@ void Call::forward_to(const node::LeaderInfo& leader) {
     if (result.answer) record_acknowledgement(*result.answer);
     attempt_ended(routing_.classify_forwarded(std::move(result)));
   };
-  forwarded_ = routing_.forward(context_.others, leader, std::move(options), request_, responded);
+  OtherMembers& others =
+      RenewalMerger::can_merge(request_, context_.node.machine()) ? context_.renewal_merger : context_.others;
+  forwarded_ = routing_.forward(others, leader, std::move(options), request_, responded);
 }
 
 void Call::attempt_ended(Result<Answer>&& answer) {

@@ -21,6 +21,7 @@
 #include "rpc/methods/leases.h"
 #include "rpc/methods/locks.h"
 #include "rpc/methods/maintenance.h"
+#include "rpc/methods/merged_renewals.h"
 #include "rpc/methods/quotas.h"
 #include "rpc/methods/rules.h"
 #include "rpc/methods/runs.h"
@@ -38,7 +39,7 @@ using Request = std::variant<
     WatchKeys, HashKeys, state::SetRule, state::RemoveRule, ListRules, DryRunTransaction,
     // Leases
     state::GrantLease, state::RevokeLease, KeepAlive, ShowLease, ListLeases, ListLeaseIds, ListLocalLeaseIds,
-    ListAttachedKeys, state::RevokeLeases,
+    ListAttachedKeys, state::RevokeLeases, MergedKeepAlive,
     // Locks
     AcquireLock, state::CancelAcquire, state::ReleaseLock, ShowLocks, CheckLock, InspectLocks,
     state::Proclaim, state::AskToResign, lock::Unlock, DowngradeLock, WatchClaims, ListHeldKeys, ListRuns,

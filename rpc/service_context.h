@@ -8,6 +8,7 @@
 #include "rpc/propose.h"
 #include "rpc/protocol_context.h"
 #include "rpc/reads/parked_calls.h"
+#include "rpc/stages/renewals.h"
 #include "rpc/stages/slow_calls.h"
 
 namespace holdfast::rpc {
@@ -50,6 +51,8 @@ struct ServiceContext {
   Proposer proposer{loop, node};
   ParkedCalls parked{loop, node, cluster_monitor};
   ReadFence read_fence{loop, node};
+  RenewalTicks renewal_ticks{loop, node};
+  RenewalMerger renewal_merger{loop, others};
 
   OpenWatches watches{node, gate, answers, watch_budget, audit};
   ClusterMonitor cluster_monitor{loop, member, answers, parked};

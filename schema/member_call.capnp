@@ -57,5 +57,21 @@ interface Internal {
     enum Kind { unspecified @0; completed @1; unreachable @2; notAllowed @3; }
   }
 
+  # The renewals of several callers. `leases` and `claims` are those of Leases.keepAlive, for all parts in order.
+  mergedKeepAlive @5 (call :Api.Call, leases :List(UInt64), claims :List(Api.Leases.Claim), parts :List(RenewalPart))
+      -> (outcome :Api.Outcome(MergedKeptAlive));
+  struct RenewalPart {
+    caller @0 :Caller;             # absent: the calling member itself
+    leases @1 :UInt32;             # the number of its leases
+  }
+  struct MergedKeptAlive {
+    all @0 :Api.Leases.KeptAlive;
+    parts @1 :List(Part);
+    struct Part {
+      isDecided @0 :Bool;          # false: ignore its results, and forward the renewal alone
+      tokenUser @1 :UInt64;        # as in MemberAnswer
+    }
+  }
+
   struct LeaseIds { leases @0 :List(UInt64); }
 }

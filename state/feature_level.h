@@ -60,6 +60,7 @@ constexpr std::uint16_t kDeferredRuns = kDeferredRunsLevel;  ///< a holder that 
 constexpr std::uint16_t kMaximumHold = kDeferredRuns;
 constexpr std::uint16_t kValueRevisions = kDeferredRuns;  ///< a leader can repeat a lost proclamation
 constexpr std::uint16_t kDeletedRanges = kDeferredRuns;   ///< a checkpoint merges compacted deletions
+constexpr std::uint16_t kMergedRenewals = kDeferredRuns;  ///< followers forward renewals together
 constexpr std::uint16_t kLockPause = kDeferredRuns;       ///< a restored cluster withholds grants for a while
 }  // namespace level
 

@@ -26,7 +26,8 @@ std::vector<KeptAlive> judge_claims(const state::Machine& machine, const std::ve
   return judged;
 }
 
-void KeepAlives::renew(std::vector<KeptAlive> leases, Instant deadline, Instant now, Done done) {
+void KeepAlives::renew(std::vector<KeptAlive> leases, Instant deadline, Instant now, Done done,
+                       IfUndecided if_undecided) {
   std::uint64_t id = ++last_id_;
   Call call;
   call.deadline = deadline;
@@ -34,6 +35,8 @@ void KeepAlives::renew(std::vector<KeptAlive> leases, Instant deadline, Instant 
   for (std::size_t i = 0; i < call.answers.size(); ++i) {
     KeptAlive& kept = call.answers[i];
     if (kept.claim.status == ClaimStatus::kLost || answer(kept, now)) continue;
+    kept.is_undecided = if_undecided == IfUndecided::kReport;
+    if (kept.is_undecided) continue;
     missing_.emplace(kept.lease, Missing{id, i});
     ++call.undecided;
   }

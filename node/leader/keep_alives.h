@@ -21,7 +21,11 @@ struct KeptAlive {
   LeaseId lease;
   milliseconds ttl{0};  ///< zero: the lease has ended or never existed, or its claim is lost
   ClaimVerdict claim = {};
+  bool is_undecided = false;  ///< only with IfUndecided::kReport
 };
+
+/// What a renewal does about a lease whose end is in the log, but not applied yet.
+enum class IfUndecided : std::uint8_t { kWait, kReport };
 
 /// Prepares KeepAlives::renew(). `claims` is empty, or has an entry for each lease.
 std::vector<KeptAlive> judge_claims(const state::Machine& machine, const std::vector<LeaseId>& leases,
@@ -38,7 +42,8 @@ class KeepAlives {
 
   /// Renews the leases whose claims are not lost, and sets their `ttl`.
   /// Requires: leadership was confirmed since the call came, and this term's no-op is applied.
-  void renew(std::vector<KeptAlive> leases, Instant deadline, Instant now, Done done);
+  void renew(std::vector<KeptAlive> leases, Instant deadline, Instant now, Done done,
+             IfUndecided if_undecided = IfUndecided::kWait);
   /// An end of that lease was decided: whoever waits for it goes on.
   void end_decided(LeaseId lease, Instant now);
 

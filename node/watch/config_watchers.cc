@@ -417,6 +417,8 @@ Revision ConfigWatchers::position(const Watcher& watcher) const {
 void ConfigWatchers::set_turn(WatchId id, Watcher& watcher) {
   if (watcher.wanted.progress <= Duration(0)) return;
   watcher.turn = watcher.told + watcher.wanted.progress;
+  if (watcher.wanted.progress >= 20 * kIdleTick)
+    watcher.turn = next_tick(watcher.turn + Earliest::kSlack, kIdleTick) - Earliest::kSlack;
   turns_.emplace(watcher.turn, id);
 }
 

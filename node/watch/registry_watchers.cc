@@ -11,6 +11,9 @@ namespace holdfast::node {
 
 namespace {
 
+// Fewer watchers than this pause stands for are too cheap to be worth a delay.
+constexpr Duration kMinPause = milliseconds(25);
+
 /// Approximately what the change takes in a message.
 std::size_t message_bytes(const InstanceChange& change) {
   constexpr std::size_t kBytesPerChange = 256;
@@ -67,8 +70,9 @@ class RegistryWatchers::BatchBuilder {
   std::vector<InstanceChange> changes_;
 };
 
-RegistryWatchers::RegistryWatchers(const state::Machine& machine, Notify notify)
-    : machine_(machine), notify_(std::move(notify)) {}
+RegistryWatchers::RegistryWatchers(const state::Machine& machine, const Executor& clock,
+                                   Duration pause_per_watcher, Notify notify)
+    : machine_(machine), clock_(clock), pause_per_watcher_(pause_per_watcher), notify_(std::move(notify)) {}
 
 void RegistryWatchers::open(WatchId id, Topic topic) {
   const auto [entry, is_new] = by_topic_.try_emplace(topic);
@@ -86,7 +90,11 @@ bool RegistryWatchers::close(WatchId id) {
   auto same_topic = by_topic_.find(found->second.topic);
   same_topic->second.watchers.erase(id);
   same_topic->second.log.close(found->second.reader);
-  if (same_topic->second.watchers.empty()) by_topic_.erase(same_topic);
+  if (same_topic->second.watchers.empty()) {
+    if (same_topic->second.is_paused)
+      std::erase_if(paused_, [&](const auto& paused) { return paused.second == &same_topic->second; });
+    by_topic_.erase(same_topic);
+  }
   watchers_.erase(found);
   return true;
 }
@@ -203,8 +211,36 @@ void RegistryWatchers::record(Watched& watched, const registry::InstanceKey& ins
 }
 
 void RegistryWatchers::notify_all(Watched& watched) {
-  if (std::exchange(watched.all_notified, true)) return;
+  if (watched.all_notified || watched.is_paused) return;
+  if (const Instant when = next_notification(watched); when != Instant::min()) {
+    watched.is_paused = true;
+    paused_.emplace(when, &watched);
+    return;
+  }
+  watched.all_notified = true;
   for (const WatchId id : watched.watchers) notify_(id);
+}
+
+/// Charges one notification. Returns: its time, or Instant::min() for now. A service may be one pause ahead,
+/// so that a pair of changes, such as a registration and its first health report, is not delayed.
+Instant RegistryWatchers::next_notification(Watched& watched) const {
+  const Duration pause =
+      std::min(pause_per_watcher_ * static_cast<Duration::rep>(watched.watchers.size()), kMaxPause);
+  if (pause < kMinPause) return Instant::min();
+  const Instant now = clock_.now();
+  const Instant when = std::min(watched.paid_until - pause, now + kMaxPause);
+  watched.paid_until = std::max(watched.paid_until, now) + pause;
+  return when > now ? when : Instant::min();
+}
+
+void RegistryWatchers::run() {
+  while (!paused_.empty() && due() <= clock_.now()) {
+    Watched& watched = *paused_.extract(paused_.begin()).mapped();
+    watched.is_paused = false;
+    if (HOLDFAST_SEEDED_BUG(paced_change_is_forgotten)) continue;
+    watched.all_notified = true;
+    for (const WatchId id : watched.watchers) notify_(id);
+  }
 }
 
 }  // namespace holdfast::node

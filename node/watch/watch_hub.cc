@@ -1,5 +1,6 @@
 #include "node/watch/watch_hub.h"
 
+#include <algorithm>
 #include <deque>
 #include <set>
 #include <unordered_map>
@@ -19,7 +20,7 @@ class WatchHub::Impl {
        const PastIndex* index)
       : loop_(loop),
         config_(machine, checkpoint_store, index, bounds, [this](WatchId id) { notify(id); }),
-        registry_(machine, [this](WatchId id) { notify(id); }),
+        registry_(machine, loop, bounds.registry_pause_per_watcher, [this](WatchId id) { notify(id); }),
         claims_(machine, bounds, [this](WatchId id) { notify(id); }) {}
 
   WatchPlace new_place() { return ++last_place_; }
@@ -152,9 +153,12 @@ void WatchHub::replaced(Revision before) {
   impl_->claims().replaced();
 }
 
-Instant WatchHub::due() const { return impl_->config().due(); }
+Instant WatchHub::due() const { return std::min(impl_->config().due(), impl_->registry().due()); }
 
-void WatchHub::run() { impl_->config().run(impl_->now()); }
+void WatchHub::run() {
+  impl_->config().run(impl_->now());
+  impl_->registry().run();
+}
 
 void WatchHub::on_events(const state::Events& events) {
   impl_->config().on_events(events);

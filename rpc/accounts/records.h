@@ -88,6 +88,7 @@ class ConnectionRecord : public ByteCounts {
   void close();
 
   Instant last_request = Instant::min();
+  Instant last_renewal = Instant::min();
   Dependents dependents;
 
  private:

@@ -1,4 +1,5 @@
 #include "rpc/capnp/conversions.h"
+#include "rpc/capnp/member_messages.h"
 #include "rpc/capnp/method_codec.h"
 #include "schema/lease.h"
 
@@ -37,7 +38,7 @@ struct RevokeMethod : Translation<&Leases::Client::revokeRequest, state::RevokeL
 };
 
 struct KeepAliveMethod : Translation<&Leases::Client::keepAliveRequest, KeepAlive> {
-  static Result<KeepAlive> read(Params::Reader params) {
+  static Result<KeepAlive> read(auto params) {
     // A list of empty structs can claim any length without taking space.
     if (auto few =
             state::check_count("the renewal", params.getClaims().size(), "claims", limits::kMaxLeasesPerCall);
@@ -88,6 +89,45 @@ struct KeepAliveMethod : Translation<&Leases::Client::keepAliveRequest, KeepAliv
   }
 };
 
+struct MergedKeepAliveMethod
+    : Translation<&schema::Internal::Client::mergedKeepAliveRequest, MergedKeepAlive> {
+  static Result<MergedKeepAlive> read(Params::Reader params) {
+    auto all = KeepAliveMethod::read(params);
+    if (!all) return fail(std::move(all.error()));
+    if (params.getParts().size() > all->leases.size())
+      return fail(Errc::kInvalidArgument, "a merged renewal has more parts than leases");
+    MergedKeepAlive merged{*std::move(all), {}};
+    for (const auto part : params.getParts()) {
+      merged.parts.push_back(
+          {part.hasCaller() ? std::make_shared<Caller>(read_caller(part.getCaller())) : nullptr,
+           part.getLeases()});
+    }
+    return merged;
+  }
+  static void write(const MergedKeepAlive& merged, Params::Builder params) {
+    write_renewal(merged.all.leases, merged.all.claims, params);
+    auto parts = params.initParts(static_cast<unsigned>(merged.parts.size()));
+    for (unsigned i = 0; i < parts.size(); ++i) {
+      if (merged.parts[i].caller) write_caller(*merged.parts[i].caller, parts[i].initCaller());
+      parts[i].setLeases(merged.parts[i].leases);
+    }
+  }
+  static void fill(const MergedKeptAlive& kept, schema::Internal::MergedKeptAlive::Builder ok) {
+    KeepAliveMethod::fill(kept.all, ok.initAll());
+    auto parts = ok.initParts(static_cast<unsigned>(kept.parts.size()));
+    for (unsigned i = 0; i < parts.size(); ++i) {
+      parts[i].setIsDecided(kept.parts[i].is_decided);
+      parts[i].setTokenUser(kept.parts[i].token_user.value());
+    }
+  }
+  static MergedKeptAlive parse(schema::Internal::MergedKeptAlive::Reader ok) {
+    MergedKeptAlive kept{KeepAliveMethod::parse(ok.getAll()), {}};
+    for (const auto part : ok.getParts())
+      kept.parts.push_back({part.getIsDecided(), UserId(part.getTokenUser())});
+    return kept;
+  }
+};
+
 struct ShowLeaseMethod : Translation<&Leases::Client::showRequest, ShowLease> {
   static ShowLease read(Params::Reader params) { return {LeaseId(params.getLease())}; }
   static void write(const ShowLease& show, Params::Builder params) { params.setLease(show.lease.value()); }
@@ -113,9 +153,12 @@ struct ListMethod : Translation<&Leases::Client::listRequest, ListLeases> {
 }  // namespace
 
 std::vector<ApiMethod> lease_methods() {
-  return {api_method<Leases, GrantMethod>("grant"), api_method<Leases, KeepAliveMethod>("keepAlive"),
-          api_method<Leases, RevokeMethod>("revoke"), api_method<Leases, ShowLeaseMethod>("show"),
-          api_method<Leases, ListMethod>("list")};
+  return {api_method<Leases, GrantMethod>("grant"),
+          api_method<Leases, KeepAliveMethod>("keepAlive"),
+          api_method<Leases, RevokeMethod>("revoke"),
+          api_method<Leases, ShowLeaseMethod>("show"),
+          api_method<Leases, ListMethod>("list"),
+          api_method<schema::Internal, MergedKeepAliveMethod>("mergedKeepAlive")};
 }
 
 }  // namespace holdfast::rpc

@@ -19,6 +19,8 @@ struct ShortMessage {
   capnp::MallocMessageBuilder builder{kj::arrayPtr(space, 128)};
 };
 
+}  // namespace
+
 void write_caller(const Caller& caller, schema::Caller::Builder out) {
   out.setAddress(as_text(caller.address));
   if (!caller.token_hash.empty()) {
@@ -41,8 +43,6 @@ Caller read_caller(schema::Caller::Reader in) {
           .proven = UserId(in.getProven()),
           .proven_at = in.getProvenAt()};
 }
-
-}  // namespace
 
 Error unknown_method(const std::string& why) {
   return {Errc::kNotEnabled,

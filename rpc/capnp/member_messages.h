@@ -7,9 +7,13 @@
 #include "base/result.h"
 #include "rpc/capnp/api_method.h"
 #include "rpc/other_members.h"
+#include "schema/member_call.capnp.h"
 
 /// Calls and answers between members as bytes: schema/member_call.capnp.
 namespace holdfast::rpc {
+
+void write_caller(const Caller& caller, schema::Caller::Builder out);
+Caller read_caller(schema::Caller::Reader in);
 
 Blob encode_member_call(const Request& request, const CallOptions& options);
 

@@ -60,28 +60,6 @@ void add_attachments(const state::Machine& machine, Pager& pager, LeaseDetails& 
   }
 }
 
-KeptAlive answer_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine,
-                    bool has_claims) {
-  const bool counts_instances = machine.feature_level() >= state::level::kThirdRelease;
-  KeptAlive answer;
-  answer.feature_level = state::level_for_leases(machine.feature_level());
-  answer.revision = machine.revision();
-  answer.ttls.reserve(kept.size());
-  for (const node::KeptAlive& lease : kept) {
-    answer.ttls.push_back(lease.ttl);
-    if (lease.ttl == milliseconds(0) && lease.claim.status != ClaimStatus::kLost)
-      answer.ended.push_back(lease.lease);
-    if (!counts_instances) continue;
-    const auto* const instances = machine.registry().attached_to(lease.lease);
-    answer.instances.push_back(instances ? static_cast<std::uint32_t>(instances->size()) : 0);
-    if (answer.feature_level == 0) continue;
-    const lease::Lease* const row = machine.leases().find(lease.lease);
-    answer.sequences.push_back(row != nullptr ? row->sequence : 0);
-    if (has_claims) answer.claims.push_back(lease.claim);
-  }
-  return answer;
-}
-
 Result<void> check_claims(const KeepAlive& request) {
   if (request.claims.size() != request.leases.size()) {
     return fail(Errc::kInvalidArgument, "the request has " + std::to_string(request.claims.size()) +
@@ -112,6 +90,28 @@ bool may_read(const node::Node& node, UserId user, LeaseId lease) {
 
 }  // namespace
 
+KeptAlive kept_alive_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine,
+                        bool has_claims) {
+  const bool counts_instances = machine.feature_level() >= state::level::kThirdRelease;
+  KeptAlive answer;
+  answer.feature_level = state::level_for_leases(machine.feature_level());
+  answer.revision = machine.revision();
+  answer.ttls.reserve(kept.size());
+  for (const node::KeptAlive& lease : kept) {
+    answer.ttls.push_back(lease.ttl);
+    if (lease.ttl == milliseconds(0) && lease.claim.status != ClaimStatus::kLost)
+      answer.ended.push_back(lease.lease);
+    if (!counts_instances) continue;
+    const auto* const instances = machine.registry().attached_to(lease.lease);
+    answer.instances.push_back(instances ? static_cast<std::uint32_t>(instances->size()) : 0);
+    if (answer.feature_level == 0) continue;
+    const lease::Lease* const row = machine.leases().find(lease.lease);
+    answer.sequences.push_back(row != nullptr ? row->sequence : 0);
+    if (has_claims) answer.claims.push_back(lease.claim);
+  }
+  return answer;
+}
+
 void Write<state::RevokeLeases>::audit(AuditRecord& record) const {
   AuditLine& line = record.details();
   line.boolean("force", request.force);
@@ -135,7 +135,7 @@ void KeepAlive::add_uses(Uses& uses) const {
 void KeepAlive::start(node::Node& node, Duration within, Pending pending) const {
   auto done = [&node, has_claims = !claims.empty(), pending = std::move(pending)](auto kept) mutable {
     if (!kept) return pending.end(fail(std::move(kept.error())));
-    pending.end(Answer(answer_of(*kept, node.machine(), has_claims)));
+    pending.end(Answer(kept_alive_of(*kept, node.machine(), has_claims)));
   };
   node.keep_alive(leases, within, std::move(done), claims);
 }

@@ -40,6 +40,9 @@ struct KeptAlive {
   std::vector<ClaimVerdict> claims = {};      ///< for KeepAlive::claims; empty below level::kLeaseOrder
   Revision revision = {};                     ///< at which the leases were renewed; zero from an older leader
 };
+KeptAlive kept_alive_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine,
+                        bool has_claims);
+
 struct KeepAlive {
   std::vector<LeaseId> leases;
   /// Empty, or one for each lease. An older leader ignores the field, and reports no feature level.

@@ -1,5 +1,6 @@
 #include "rpc/methods/watch.h"
 
+#include <tuple>
 #include <utility>
 
 #include "base/limits.h"
@@ -102,7 +103,12 @@ std::optional<Error> Watch::lost_right() {
   const auth::AuthTable& table = watches_.node_.machine().auth();
   if (table.revision() == judged_at_ || !caller_) return std::nullopt;
   // A certificate stands for whom the table says; a token for whom it stood, also when it has ended.
-  if (caller_->token_hash.empty() || !user_) user_ = watches_.gate_.user_of(*caller_);
+  if (caller_->token_hash.empty() || !user_) {
+    user_ = watches_.gate_.user_of(*caller_);
+    // The member has applied the token only after the watch opened. Its revocation must still end the watch.
+    if (user_ && !caller_->token_hash.empty())
+      std::tie(caller_->proven, caller_->proven_at) = std::pair(user_, table.revision());
+  }
   if (const Result<void> allowed = watches_.gate_.check(*caller_, user_, read_->uses()); !allowed) {
     audit_denial(allowed.error());
     return allowed.error();

@@ -313,13 +313,51 @@ TEST_CASE_METHOD(Fixture, "a registry watcher gets every instance, then the newe
   CHECK(news.revision == machine.revision());
 }
 
+TEST_CASE_METHOD(Fixture, "only a service with many watchers and frequent changes is paced") {
+  registry::Instance instance;
+  instance.lease = lease();
+  instance.address = "10.0.0.1";
+  const int watchers = GENERATE(40, 200, 5000);
+  const Duration pause = watchers == 40    ? Duration(0)
+                         : watchers == 200 ? milliseconds(100)
+                                           : milliseconds(500);
+  Sink others;
+  const WatchId watch = hub.open_registry("web", sink);
+  for (int i = 1; i < watchers; ++i) hub.open_registry("web", others);
+  // Returns the number of changes that the watcher was notified of.
+  const auto receive = [&] {
+    hub.run();
+    loop.run();
+    return std::exchange(sink.told, 0) > 0 ? hub.take_registry(watch, 9999).changes.size() : 0;
+  };
+  const auto change = [&] {
+    instance.id += "x";
+    apply(state::RegisterInstance{"web", instance});
+    return receive();
+  };
+  receive();
+  for (int round = 0; round < 2; ++round) {
+    loop.pass(3 * pause);
+    CHECK(change() == 1);
+    CHECK(change() == 1);
+    if (pause == Duration(0)) continue;
+    CHECK(change() + change() + change() == 0);
+    CHECK(hub.due() == loop.now() + pause);
+    loop.pass(pause - Duration(1));
+    CHECK(receive() == 0);
+    loop.pass(Duration(1));
+    CHECK(receive() == 3);
+  }
+  CHECK(hub.due() == kNever);
+}
+
 TEST_CASE_METHOD(Fixture, "a registry watcher that takes nothing remembers no instance that came and went") {
   registry::Instance instance;
   instance.lease = lease();
   instance.address = "10.0.0.1";
   instance.id = "told";
   apply(state::RegisterInstance{"web", instance});
-  RegistryWatchers watchers(machine, [](WatchId) {});
+  RegistryWatchers watchers(machine, loop, {}, [](WatchId) {});
   auto hear = [&](const state::Events& events) {
     for (const registry::Change& change : events.instances) watchers.on_change(change);
   };

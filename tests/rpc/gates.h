@@ -57,6 +57,7 @@ struct GatedMember : node::OneNode {
   ServiceContext context;
   bool is_cut_off = false;  ///< messages to it wait
   bool is_silent = false;   ///< messages from it are lost
+  bool holds_log_writes = false;
   std::vector<raft::Message> inbox;
 };
 
@@ -180,6 +181,7 @@ class Gates : private OtherMembers {
   }
 
   int renewals_passed_on = 0;
+  int merged_renewals = 0;
   int registrations_passed_on = 0;
   std::optional<ForwardResult::Fate> forwarding_fails;  ///< if set, no forwarded call reaches the leader
   std::optional<Duration> last_forwarding_limit;
@@ -206,7 +208,7 @@ class Gates : private OtherMembers {
           for (raft::Message& message : std::exchange(member.inbox, {}))
             member.node.receive(std::move(message));
         }
-        member.settle();
+        member.holds_log_writes ? member.loop.run() : member.settle();
         for (raft::Message& message : std::exchange(member.transport.sent, {})) {
           if (member.is_silent) continue;
           members_.at(message.to.value() - 1).inbox.push_back(std::move(message));
@@ -218,6 +220,7 @@ class Gates : private OtherMembers {
   std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
                                 std::optional<Duration> limit, Callback<void(ForwardResult)> done) override {
     if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
+    if (std::holds_alternative<MergedKeepAlive>(request)) ++merged_renewals;
     if (std::holds_alternative<state::RegisterInstance>(request)) ++registrations_passed_on;
     GatedMember& member = members_.at(to.id.value() - 1);
     auto passed = std::make_unique<Passed>(member.context);

@@ -95,6 +95,7 @@ std::vector<Answer> answers() {
       changes(),
       KeyListing{{{"a/", true}, {"k", false, 3, Revision(4), LeaseId(5)}}, Revision(7), "next"},
       state::LeaseGranted{LeaseId(1), milliseconds(2), 12},
+      MergedKeptAlive{{{milliseconds(1), milliseconds(0)}, {LeaseId(2)}, {1, 0}}, {{true, UserId(3)}, {}}},
       KeptAlive{{milliseconds(1), milliseconds(0)},
                 {LeaseId(2)},
                 {2, 0},

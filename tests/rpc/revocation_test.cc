@@ -55,6 +55,19 @@ struct RevokingGates : Gates {
 
 }  // namespace
 
+TEST_CASE_METHOD(RevokingGates, "a revocation ends a watch that opened before its member knew the token") {
+  change({{kDisable}});
+  pass(seconds(4));
+  follower().is_cut_off = true;
+  const auto issued = begin(leader(), nullptr, IssueToken{"ana", minutes(60)});
+  TokenWatch watch(*this, std::get<IssuedToken>(issued->answer.value()).text);
+  follower().is_cut_off = false;
+  change({{kEnable}});
+  REQUIRE(watch.state() == "open");
+  revoke_all();
+  CHECK(watch.state() == "invalid_token");
+}
+
 TEST_CASE_METHOD(RevokingGates, "a revocation ends the watches of its token, but not the renewals") {
   TokenWatch watch(*this, token.text);
   const auto connection = showing(follower(), token.text);

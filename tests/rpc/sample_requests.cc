@@ -100,6 +100,9 @@ std::vector<Request> sample_requests() {
       ListLocalLeaseIds{},
       ListAttachedKeys{LeaseId(13)},
       state::RevokeLeases{{LeaseId(11), LeaseId(12)}},
+      MergedKeepAlive{
+          {{LeaseId(1), LeaseId(2), LeaseId(3)}, {{4, Token(13)}, {}, {}}},
+          {{std::make_shared<Caller>(Caller{.address = "10.0.0.1:5", .user = "ana"}), 1}, {nullptr, 2}}},
       AcquireLock{acquire},
       state::CancelAcquire{"l", LeaseId(3), 4},
       state::ReleaseLock{"l", Token(13), "next", {EndReason::Kind::kFailed, "why"}},

@@ -62,6 +62,7 @@ list_lease_ids: login;
 list_local_lease_ids: login;
 list_attached_keys: read leases 13;
 revoke_leases: login; write leases 11; write leases 12;
+merged_keep_alive: administer cluster;
 acquire_lock: write locks l; write locks m; write leases 3;
 cancel_acquire: write locks l;
 release_lock: write locks l;

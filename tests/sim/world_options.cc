@@ -308,6 +308,8 @@ WorldOptions draw_options(std::uint64_t seed) {
   if (options.large_values && random.chance(50))
     options.node.bounds.installation_bytes = random.below(1 << 19);
   if (random.chance(8)) options.faults.lost_files = 8;
+  if (random.chance(30))
+    options.node.bounds.registry_pause_per_watcher = milliseconds(random.between(25, 200));
   return options;
 }
 

@@ -1,10 +1,12 @@
 #include "rpc/http/v1/event_stream.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/json_string.h"
 #include "base/limits.h"
 #include "net/kj_time.h"
+#include "node/earliest.h"
 #include "rpc/http/transport/response.h"
 #include "rpc/http/v1/native_json.h"
 #include "rpc/methods/page.h"
@@ -130,7 +132,11 @@ kj::Promise<void> EventStream::wait_for_text(kj::Timer& timer) {
   auto awaited = kj::newPromiseAndFulfiller<void>();
   awaited_ = kj::mv(awaited.fulfiller);
   const milliseconds silence = heartbeat_ > milliseconds(0) ? heartbeat_ : kLongestSilence;
-  return awaited.promise.exclusiveJoin(timer.afterDelay(net::to_kj(silence)).then([this] {
+  // The heartbeats of all streams share the loop's wake-ups, and are never late for that.
+  const Duration tick = std::min<Duration>(node::kIdleTick, silence / 5);
+  const Instant now = context_.loop.recent();
+  const Duration delay = node::next_tick(now + silence - tick, tick) - now;
+  return awaited.promise.exclusiveJoin(timer.afterDelay(net::to_kj(delay)).then([this] {
     if (text_.empty() && backlog_.empty()) text_ = next_heartbeat();
   }));
 }

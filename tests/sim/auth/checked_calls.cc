@@ -95,7 +95,9 @@ class CheckedWatch final : public rpc::Watch::Listener, public std::enable_share
   static void judge(const Surroundings& world, const Subject& subject, Index index, bool is_refused) {
     const RightsChecker& rights = world.oracle.rights();
     const Span now{index, index};
-    const std::string when = " at entry " + std::to_string(index.value());
+    const std::string when = " at entry " + std::to_string(index.value()) + "; it was opened with " +
+                             (subject.shown.token_hash.empty() ? "no token" : "a token") +
+                             describe(subject.opened);
     if (!is_refused) {
       if (!may_go_on(rights, subject, now))
         world.verdict.fail(Invariant::kRights, "a watch is served without the right" + when);
@@ -160,6 +162,17 @@ void CheckedCalls::ask(UserRequest asked, Heard heard) {
   auto call = std::make_shared<Begun>(Begun{std::move(asked), std::move(heard), open_});
   world_.schedule.after(world_.network.request_delay(), [this, &member, call] {
     member.run([this, &member, call] { begin(member, call); });
+  });
+}
+
+void CheckedCalls::ask_together(const std::vector<UserRequest>& all) {
+  Member& member = choose(false);
+  std::vector<std::shared_ptr<Begun>> calls;
+  for (const UserRequest& asked : all) calls.push_back(std::make_shared<Begun>(Begun{asked, {}, open_}));
+  world_.schedule.after(world_.network.request_delay(), [this, &member, calls] {
+    member.run([this, &member, calls] {
+      for (const auto& call : calls) begin(member, call);
+    });
   });
 }
 

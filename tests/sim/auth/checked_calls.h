@@ -29,6 +29,8 @@ class CheckedCalls {
 
   /// Asks some member, once. `heard` may never run. A watch that opens is followed for a while.
   void ask(UserRequest asked, Heard heard = {});
+  /// The requests reach one member at the same moment.
+  void ask_together(const std::vector<UserRequest>& all);
   bool idle() const { return open_.use_count() == 1; }
 
  private:

@@ -227,6 +227,7 @@ class User final : public Client {
 
   void use_lease(LeaseId lease, std::uint64_t dice) {
     if (dice < 84) return acquire(lease);
+    if (dice < 88) return renew_together(lease);
     if (dice < 94) return ask({rpc::KeepAlive{{lease}}, {{Need::Of::kRenewal, {}, lease}}, {}});
     if (dice < 96) return write(state::RevokeLease{lease});
     state::RegisterInstance wish{any_name(random_, Kind::kServices), {}};
@@ -234,6 +235,17 @@ class User final : public Client {
     wish.instance.address = "10.0.0.1";
     wish.instance.lease = lease;
     write(wish);
+  }
+
+  /// A follower merges these renewals, whose callers have different permissions.
+  void renew_together(LeaseId lease) {
+    const auto renewal = [lease](std::shared_ptr<const rpc::Caller> connection, std::string token) {
+      return UserRequest{rpc::KeepAlive{{lease}},
+                         {{Need::Of::kRenewal, {}, lease}},
+                         std::move(connection),
+                         std::move(token)};
+    };
+    calls_.ask_together({renewal(by_common_name_, {}), renewal(plain_, {}), renewal(plain_, token_)});
   }
 
   /// Chooses how it says who it is.

@@ -164,6 +164,7 @@ LineFaults ClientWorld::draw_line_faults() {
   faults.drops_requests = random_.chance(8);
   faults.drops_responses = random_.chance(15);
   faults.buffers_streams = random_.chance(25);
+  faults.sends_bursts = random_.chance(70);
   return faults;
 }
 

@@ -13,6 +13,7 @@ namespace {
 
 constexpr milliseconds kMemberTimeout{400};
 constexpr milliseconds kRetryPause{20};
+constexpr milliseconds kBurstInterval{100};
 
 /// A member rejects the JSON fields of later versions.
 bool has_unknown_fields(const rpc::Request& request, std::uint16_t member_level) {
@@ -50,6 +51,9 @@ void Line::attempt(const rpc::Request& request, Duration timeout, Duration limit
   after(limit, [finish] { finish(fail(Errc::kUnknown, "no response")); });
   if (faults.drops_requests) return;
   const auto send = [&](Duration delay) {
+    if (const Instant now = stage_.schedule.now();
+        faults.sends_bursts && std::holds_alternative<rpc::KeepAlive>(request))
+      delay = node::next_tick(now + delay, kBurstInterval) - now;
     // A proxy sends each copy to whichever cluster runs at that time.
     stage_.schedule.after(delay, [this, number = member_, request, timeout, finish] {
       deliver(*(*stage_.members)[number % stage_.members->size()], request, timeout, finish);

@@ -34,6 +34,7 @@ struct LineFaults {
   bool drops_requests = false;
   bool drops_responses = false;
   bool buffers_streams = false;
+  bool sends_bursts = false;  ///< renewals arrive at the same moments as those of other such lines
 };
 
 /// Carries the calls of one client to the members, through the production code of `rpc/`.
