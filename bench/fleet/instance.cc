@@ -83,7 +83,8 @@ void Instance::call(const char* method, const std::string& fields, Step next) {
     }
     if (json_text(response.body(), "code") == "lease_not_found") return on_expired();
     if (skips_pause) return call(method, fields, next);
-    const Duration pause = watches_.is_following() && next != &Instance::on_resolved
+    if (next == &Instance::on_resolved) return on_resolved({});  // The watch supplies the list.
+    const Duration pause = watches_.is_following()
                                ? context_.back_off_in_background(call_pause_)
                                : context_.back_off(call_pause_, milliseconds(20), milliseconds(500));
     next_call_.set_after(pause, [this, method, fields, next] { call(method, fields, next); });
