@@ -174,6 +174,18 @@ func TestARenewalThatCrossesADowngradeCausesNoLoss(t *testing.T) {
 	wantEqual(t, lock.IsSafe(), true)
 }
 
+func TestADowngradeReportsALossDuringTheCall(t *testing.T) {
+	m := startFakeMember(t, keepAlive, "locks/downgrade")
+	lock, _ := m.hold()
+	done := make(chan error)
+	go func() { done <- lock.Downgrade(background) }()
+	downgrade := m.next("locks/downgrade")
+	m.renewalAfter(untilRenewal).judge("lost", 0)
+	await(t, "the lock is lost", lock.Lost())
+	downgrade.respond(8, 8)
+	wantError(t, receive(t, done), holdfast.ErrLockLost)
+}
+
 func TestARenewalThatCrossesAReleaseCausesNoLoss(t *testing.T) {
 	m := startFakeMember(t, keepAlive, "locks/release")
 	lock, _ := m.hold()

@@ -194,6 +194,9 @@ func (l *Lock) Downgrade(ctx context.Context) error {
 	if hasCode(err, ErrNotHolder, ErrLeaseNotFound) {
 		return l.lose()
 	}
+	if cause := l.lease.check(); err == nil && isDone(l.lost) { // The response arrived after the loss.
+		return l.lostError(cause)
+	}
 	return err
 }
 

@@ -89,6 +89,7 @@ export class Hold {
     } catch (error) {
       throw hasCode(error, ...NOT_HELD) ? this.lose("the cluster has rejected its fencing token") : error;
     }
+    if (!this.isSafe()) this.lost.throwIfAborted(); // The response arrived after the loss.
   }
 
   async revokeLease(limits: Limits): Promise<void> {

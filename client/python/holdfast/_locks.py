@@ -232,6 +232,9 @@ class Hold(Resource):
         write = Write(is_ambiguous=claim.is_downgrading)
         claim.is_downgrading = True
         await self._finish_downgrade(claim, deadline, write)
+        self._check_lease()
+        if self._loss:  # The response arrived after the loss.
+            raise self.loss()
 
     async def _finish_downgrade(self, claim: Claim, deadline: float, write: Write | None = None) -> None:
         """After a downgrade with an unknown outcome, only a repetition reveals the valid token."""

@@ -146,6 +146,19 @@ describe("verdicts", { timeout: 4 * LIMIT_MS }, () => {
     assert.equal(lock.isSafe(), true);
   });
 
+  it("a downgrade reports a loss during the call", async (test) => {
+    let finish;
+    const { client, renewal, received } =
+      await start(test, { "locks/downgrade": () => new Promise((resolve) => { finish = resolve; }) });
+    const lock = await client.lock("a", OPTIONS);
+    const downgrade = lock.downgrade();
+    await received("locks/downgrade", 1);
+    await (await renewal()).answer("lost");
+    assert.equal(lock.isSafe(), false);
+    finish({ token: 2 });
+    await assert.rejects(downgrade, { name: "LockLostError" });
+  });
+
   it("a grant that a renewal disproves never reaches the application", async (test) => {
     const { waiting, grant, renewal } = await startWaiter(test);
     const disproving = await renewal(0.6 * TTL);

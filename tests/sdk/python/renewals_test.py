@@ -135,6 +135,14 @@ class Holders(RenewalCase):
         self.await_extension(lock)
         self.assertEqual(self.renewal().belief, {"attempt": 1, "token": 8})
 
+    def test_a_downgrade_reports_a_loss_during_the_call(self) -> None:
+        lock, next_downgrade = self.hold(), self.intercept("locks/downgrade")
+        done, downgrade = self.pool.submit(lock.downgrade), next_downgrade()
+        self.renewal().judge("lost")
+        self.assertTrue(lock.wait_lost(PATIENCE))
+        downgrade.respond(token=8)
+        self.assertRaises(holdfast.LockLostError, done.result, PATIENCE)
+
     def test_a_release_that_meets_an_outage_is_repeated_before_the_revocation(self) -> None:
         lock, next_release = self.hold(), self.intercept("locks/release")
         done, release = self.pool.submit(lock.release), next_release()

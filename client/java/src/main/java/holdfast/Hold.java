@@ -188,6 +188,9 @@ final class Hold implements Lease.Holder {
             downgrades.decrementAndGet();
             throw e.is("not_holder", "lease_not_found") ? lose() : e;
         }
+        if (!lease.isSafe() && !isReleasing.get()) { // The response arrived after the loss.
+            throw loss();
+        }
     }
 
     private boolean isDowngradePending() {

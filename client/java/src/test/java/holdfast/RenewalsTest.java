@@ -114,6 +114,26 @@ class RenewalsTest extends ServerTestBase {
     }
 
     @Test
+    void aDowngradeReportsALossDuringTheCall() throws Exception {
+        try (var member = new ScriptedMember(); var holder = clock.client(member.builder())) {
+            member.intercept("locks/downgrade");
+            var request = holder.async().lock(name, LONG_TTL);
+            member.next(ENQUEUE).grant(7);
+            var lock = await(request);
+            var downgraded = lock.downgradeAsync();
+            Request downgrade = member.next("locks/downgrade");
+            member.judge("lost", 0);
+            nextRenewal(member);
+            var lost = new CompletableFuture<Void>();
+            lock.onLost(() -> lost.complete(null));
+            await(lost);
+            downgrade.grant(8);
+            assertFails(LockLostException.class, downgraded);
+            assertThrows(LockLostException.class, lock::close);
+        }
+    }
+
+    @Test
     void anAbsentClaimIsRepeatedAndALostClaimStartsAgain() throws Exception {
         try (var member = new ScriptedMember(); var waiter = clock.client(member.builder())) {
             waiter.async().lock(name, LONG_TTL);
