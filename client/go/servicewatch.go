@@ -61,8 +61,6 @@ func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error 
 		// The read has its own deadline, because a cancelled call would not leave a hung member.
 		if err := w.readFirst(ctx, quorumWait); isDenial(err) {
 			return err
-		} else if hasCode(err, ErrUnavailable) {
-			return w.runAfterStaleStart(ctx, quorumWait/2)
 		}
 	}
 	if err := c.runWatch(first, &w.watch); first.Err() == nil || ctx.Err() != nil || isDenial(err) {
@@ -73,6 +71,7 @@ func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error 
 
 // readFirst starts the resolver with a call, so that its watch can wait for the other watches of a starting
 // program. It leaves an empty or a long list to the watch, because only the watch reports lost instances.
+// It also leaves the retries to the watch, so that an overloaded member receives no loop of reads.
 func (w *serviceWatch) readFirst(ctx context.Context, limit time.Duration) error {
 	c := w.client
 	defer c.watches.holdDeferred()()
@@ -81,7 +80,7 @@ func (w *serviceWatch) readFirst(ctx context.Context, limit time.Duration) error
 		Revision  number
 		Page      struct{ Next string }
 	}
-	r := &request{method: "registry/resolve", result: &list, timeout: limit,
+	r := &request{method: "registry/resolve", result: &list, timeout: limit, background: true,
 		body: object{"service": w.resolver.service, "routable": true, "page": object{}}}
 	err := c.retry(ctx, r)
 	w.watch.responder = r.responder

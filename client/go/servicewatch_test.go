@@ -77,3 +77,19 @@ func TestABurstOfResolversReadsOnFewConnections(t *testing.T) {
 	must(client.Resolver(background, "web"))
 	wantEqual(t, reads.Load(), 4)
 }
+
+func TestAResolverUsesItsWatchAfterOneFailedRead(t *testing.T) {
+	var reads atomic.Int32
+	member := forwardTo(holdfasttest.Start(t).Endpoint)
+	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/registry/resolve" {
+			member.ServeHTTP(w, r)
+			return
+		}
+		reads.Add(1)
+		w.WriteHeader(http.StatusServiceUnavailable)
+		io.WriteString(w, `{"error": {"code": "overloaded", "message": "injected"}}`)
+	}).URL))
+	resolver := must(client.Resolver(background, "web"))
+	wantEqual(t, []any{reads.Load(), resolver.Stale()}, []any{1, false})
+}

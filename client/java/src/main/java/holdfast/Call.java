@@ -34,6 +34,7 @@ final class Call {
     private Session.Slot slot;
     private boolean lacksSession;
     private boolean isQuiet;
+    private boolean neverPauses;
     private boolean isAmbiguous;
     private String token = "";
     private int logins;
@@ -65,6 +66,12 @@ final class Call {
     /** Hides the call's failures from the application. They count as no outage, and cause no login. */
     Call quietly() {
         isQuiet = true;
+        return this;
+    }
+
+    /** Makes the call fail instead of pausing between attempts, because its caller has its own backoff. */
+    Call withoutPauses() {
+        neverPauses = true;
         return this;
     }
 
@@ -102,6 +109,9 @@ final class Call {
                 } catch (Failure failure) {
                     cause = failure.orMoreSpecific(cause);
                     recover(failure);
+                    if (neverPauses && failure.kind() != Failure.Kind.REJECTED && !failure.skipsPause()) {
+                        break;
+                    }
                     backoff.pauseAfter(failure, deadline);
                 } catch (RuntimeException e) {
                     throw isAmbiguous ? unknown(e) : e;

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
@@ -24,6 +25,8 @@ public final class Resolver implements AutoCloseable {
     private final Listeners<List<Instance>> listeners;
     private final Optional<CacheWriter> cache;
     private final Router router;
+    /** Completes when the resolver has accepted a list that may be stale. */
+    private final CompletableFuture<Void> staleList = new CompletableFuture<>();
     /** Whether the list is linearizable, and the watch has not failed since it arrived. */
     private volatile boolean isConfirmed;
     /** The data for the cache file, or null before the first confirmation. */
@@ -157,10 +160,10 @@ public final class Resolver implements AutoCloseable {
         Optional.ofNullable(cachedAt).ifPresent(file::logStart);
     }
 
-    /** Without a quorum until the limit, the watch takes any member's list. */
+    /** Reads once, and leaves retries to the watch. Any member's list ends the start only after the limit. */
     private void readAndWatch(Deadline limit) throws InterruptedException {
         Json request = Json.object().put("service", service).put("routable", true).put("page", Json.object());
-        var call = new Call(core, Call.Kind.READ, "registry/resolve", request);
+        var call = new Call(core, Call.Kind.READ, "registry/resolve", request).withoutPauses();
         try {
             Json page = core.multiplexer().readFirst(() -> call.run(limit));
             if (!page.has("next") && !page.list("instances").isEmpty()) {
@@ -177,6 +180,8 @@ public final class Resolver implements AutoCloseable {
             }
         }
         subscription.start("service", new Listener());
+        subscription.awaitReadyOrEnded(limit);
+        staleList.thenRun(subscription::markReady);
     }
 
     private void load(CacheFile.Contents contents) {
@@ -239,7 +244,7 @@ public final class Resolver implements AutoCloseable {
         if (replacesCache(revision)) {
             select(lost);
             cachedAt = null;
-            subscription.markReady();
+            staleList.complete(null);
         }
         staleFrom = Deadline.never();
         subscription.resume(); // The next watch is linearizable.

@@ -59,6 +59,21 @@ class StartTest extends ServerTestBase {
         }
     }
 
+    @Test
+    void aResolverWaitsForItsWatchAfterOneFailedRead() throws Exception {
+        try (var member = new ScriptedMember(); var starter = member.client()) {
+            member.intercept("registry/resolve");
+            var resolver = starter.async().resolver("web");
+            member.next("registry/resolve").reject(503, "overloaded");
+            sendList(member.next("streams/watch"), "stale"); // A second read would get no response.
+            Request stream = member.next("streams/watch");
+            assertTrue(isLinearizable(stream));
+            assertFalse(resolver.isDone());
+            sendList(stream, "current");
+            assertEquals("current", await(resolver).pick().orElseThrow().id());
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aStaleListReplacesOnlyAFileThatNamesItsCluster(boolean namesCluster, @TempDir Path directory)
