@@ -201,6 +201,13 @@ class WithoutQuorum(Cached):
                 self.assertEqual(first_pick(client, resolver), expected)
                 self.assertTrue(client.call("is_stale", handle=resolver)["stale"])
 
+        # A later resolver does not wait for the known outage, so it may start from its file.
+        later = {service: self.resolve(near, self.folder / service, service=service) for service in ("older", "newer")}
+        near.result(later["newer"])
+        until(lambda: near.call("pick", handle=later["newer"])["instance"] == "listed", "the newer list replaces the file")
+        self.assertTrue(near.call("is_stale", handle=later["newer"])["stale"])
+        self.assertEqual(first_pick(near, later["older"]), "cached")
+
 
 class Permissions(Cached):
     @classmethod

@@ -141,6 +141,8 @@ export class Resolver implements Disposable {
   #fallback = new Map<string, wire.Instance>();
   #instances: readonly Instance[] = [];
   #isLastKnown = false;
+  /** Set by a start from the cache file. */
+  #cachedOrigin: Origin | undefined;
   /** True once a linearizable list has arrived. */
   #hasCurrentList = false;
 
@@ -253,7 +255,10 @@ export class Resolver implements Disposable {
     const { rpc } = core;
     // An empty file does not end the wait, because a member without a leader may list instances.
     const hasInstances = ({ instances }: CachedList): boolean => instances.length > 0;
-    if (rpc.hasAwaitedOutage && await succeeds(this.#startFromCache(rpc.timedOut(), hasInstances))) return;
+    if (rpc.hasAwaitedOutage && await succeeds(this.#startFromCache(rpc.timedOut(), hasInstances))) {
+      this.#improveOnCache(core, first).catch(ignore); // The linearizable watch reports the errors.
+      return;
+    }
     const opening = new Scope(limits.signal);
     const untilAborted = { ...limits, deadline: Infinity };
     let staleList: Batch | undefined;
@@ -281,6 +286,21 @@ export class Resolver implements Disposable {
     }
   }
 
+  /** Replaces the cached instances with a newer list of any member, unless a current list arrives first. */
+  async #improveOnCache(core: Core, first: Promise<void>): Promise<void> {
+    const cached = this.#cachedOrigin;
+    if (cached?.clusterId === undefined) return;
+    const reading = new Scope(this.#scope.signal);
+    try {
+      const list = await Promise.race([first, this.#readStaleList(core, reading.signal, now())]);
+      if (!list || this.#hasCurrentList || !this.#supersedes(list, cached)) return;
+      this.#routable.clear();
+      this.#apply(list.changes, new Set());
+    } finally {
+      reading.abort();
+    }
+  }
+
   /** True if the member's list is not empty, and is a newer list of the cache file's cluster. */
   #supersedes({ changes, origin }: Batch, cached: Origin): boolean {
     return changes.some(({ instance, removed }) => !removed && this.#matches(instance))
@@ -293,6 +313,7 @@ export class Resolver implements Disposable {
       const cached = toCachedList(stored);
       if (this.#hasCurrentList || !isPreferred(cached)) throw new Error("a member's list takes precedence");
       this.#apply(toChanges(cached.instances), new Set());
+      this.#cachedOrigin = { clusterId: cached.clusterId, revision: cached.revision };
       this.#subscription.confirm(currentAt);
     });
   }

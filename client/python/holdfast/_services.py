@@ -332,7 +332,26 @@ class ServiceView(View[Rotation]):
                 data, _ = await self.core.runtime.in_thread(self._cache.load)
                 self._listed = {one.id: one for one in self._decode(data).instances}
                 self._origin = {name: data[name] for name in ("clusterId", "revision")}  # Older files lack both.
+        skips_wait = self.core.transport.outage.was_awaited
         await super()._open(deadline)
+        if skips_wait and self._is_from_cache and self._origin.get("clusterId", "0") != "0":
+            self.core.runtime.spawn(self._improve_on_cache())
+
+    async def _improve_on_cache(self) -> None:
+        """Replaces the cached instances with a newer list of any member, unless a linearizable list arrives first."""
+        fallback = self._start_fallback()
+        try:
+            await self.changed.until(lambda: not self._is_from_cache or self.error or fallback.is_open or fallback.error)
+        finally:
+            fallback.stop()
+        if self._is_from_cache and not self.error and fallback.is_open and fallback._supersedes(self._origin):
+            self.publish(Rotation(fallback.state.instances, self.state, self._near))
+
+    def _start_fallback(self) -> ServiceView:
+        fallback = ServiceView(self.core, self.service, self._tags, linearizable=False, near=self._near)
+        fallback.changed = self.changed
+        fallback.start()
+        return fallback
 
     async def _await_open(self, deadline: float) -> None:
         halfway = (now() + deadline) / 2
@@ -345,9 +364,7 @@ class ServiceView(View[Rotation]):
 
     async def _fall_back(self, halfway: float, deadline: float) -> None:
         """Starts with the cache file or the list of any member, unless a linearizable list arrives by `halfway`."""
-        fallback = ServiceView(self.core, self.service, self._tags, linearizable=False, near=self._near)
-        fallback.changed = self.changed
-        fallback.start()
+        fallback = self._start_fallback()
         try:
             await self.changed.until(lambda: self.is_open or self.error or fallback.is_open, deadline)
         finally:
