@@ -176,11 +176,12 @@ kj::Promise<Result<void>> LockClaim::downgrade() {
   const bool is_retry = claim_.downgrade() == Downgrade::kUncertain;
   claim_.set_downgrade(Downgrade::kUncertain);
   return downgrade_claim(engine_.caller(), remote_claim(), claim_.token(), engine_.call_deadline())
-      .then([&engine = engine_, number = number_, is_retry](Result<Token> token) {
+      .then([&engine = engine_, number = number_, is_retry](Result<Token> token) -> Result<void> {
         // Another thread may have released the last read guard in the meantime.
         auto* const claim = engine.find<LockClaim>(number);
-        const bool is_held = claim != nullptr && claim->claim_.state() == State::kHeld;
-        return is_held ? claim->downgraded(std::move(token), is_retry) : Result<void>();
+        if (claim == nullptr || claim->guards_.empty()) return {};
+        if (claim->claim_.state() == State::kHeld) return claim->downgraded(std::move(token), is_retry);
+        return fail(claim->named(Errc::kNotHolder, "the lock was lost before it was downgraded"));
       });
 }
 

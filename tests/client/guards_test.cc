@@ -113,6 +113,20 @@ TEST_CASE("a downgrade with an unknown outcome admits no writer and is completed
   }
 }
 
+TEST_CASE("a release reports that the lock was lost during its downgrade") {
+  Service service;
+  Client client(options_for(service));
+  Lock writer = client.lock("a", {.ttl = 1s}).value();
+  Lock reader = client.lock("a", {.shared = true, .reentrant = true}).value();
+  service.freeze_member(0);
+  auto released = std::async(std::launch::async, [&] { return writer.release(); });
+  CHECK(reader.wait_lost(30s));
+  service.freeze_member(0, false);
+  const auto result = released.get();
+  REQUIRE_FALSE(result);
+  CHECK(result.error().code == Errc::kNotHolder);
+}
+
 TEST_CASE_METHOD(ManualTime, "a callback that throws ends nothing but itself") {
   Client& client = connect();
   auto held = client.lock("kept");
