@@ -17,6 +17,8 @@ constexpr Duration kThrottleLag = milliseconds(150);
 // A member that lags permanently must still accept its clients eventually.
 constexpr std::size_t kMinStreamsPerSample = 48;
 constexpr std::size_t kInitialStreamsPerSample = 256;
+// The budget of 10 s.
+constexpr std::size_t kMaxQueuedSamples = 50;
 constexpr Duration kBacklogPerStream = milliseconds(2);
 constexpr std::chrono::seconds kMinRetryAfter{2};
 constexpr std::chrono::seconds kMaxRetryAfter{5};
@@ -40,7 +42,7 @@ void Overload::set_connections(std::function<std::size_t()> count, std::size_t l
 void Overload::record_sample(Instant now, Instant next_due) {
   busy_until_ = busy_until(now);
   if (connections() >= kStormConnections) crowded_until_ = busy_until_;
-  const bool is_exhausted = std::exchange(streams_since_sample_, 0) > streams_per_sample_;
+  const bool is_exhausted = std::exchange(streams_since_sample_, 0) > streams_per_sample_ || !queued_.empty();
   if (lag(now) >= kThrottleLag) {
     streams_per_sample_ = std::max(streams_per_sample_ / 2, kMinStreamsPerSample);
   } else if (is_exhausted && connections() >= kStormConnections) {
@@ -49,6 +51,9 @@ void Overload::record_sample(Instant now, Instant next_due) {
     streams_per_sample_ = std::min(streams_per_sample_ + streams_per_sample_ / 2, kInitialStreamsPerSample);
   }
   sample_due_ = next_due;
+  for (; !queued_.empty() && streams_since_sample_ < streams_per_sample_; queued_.pop_front()) {
+    if (queued_.front()()) ++streams_since_sample_;
+  }
 }
 
 void Overload::record_dropped_connection(Instant now) {
@@ -64,8 +69,9 @@ Result<void> Overload::admit_waiting_request(std::size_t account) {
                                      "another member, or try again later");
 }
 
-Result<void> Overload::admit_watches(Instant now) {
-  if (++streams_since_sample_ <= streams_per_sample_ || connections() < kStormConnections) return {};
+Result<Overload::Turn> Overload::admit_watches(Instant now, bool can_wait) {
+  if (++streams_since_sample_ <= streams_per_sample_ || connections() < kStormConnections) return Turn::kNow;
+  if (can_wait && queued_.size() < kMaxQueuedSamples * streams_per_sample_) return Turn::kLater;
   backlog_end_ = std::min<Instant>(std::max(backlog_end_, now) + kBacklogPerStream, now + kMaxRetryAfter);
   rejected_for_lag_.add();
   return fail(Errc::kOverloaded,

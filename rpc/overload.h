@@ -3,8 +3,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 
+#include "base/callback.h"
 #include "base/counters.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -24,6 +26,8 @@ namespace holdfast::rpc {
 /// account has more than a quarter of the limit, the two thresholds are 96% and 98% for the small accounts.
 class Overload {
  public:
+  enum class Turn : std::uint8_t { kNow, kLater };
+
   // --- Measurements
 
   void set_connections(std::function<std::size_t()> count, std::size_t limit);
@@ -44,8 +48,12 @@ class Overload {
   Result<void> admit_waiting_request(std::size_t account = SIZE_MAX);
   /// The number of idle connections to close, so that the member stays below the reserve.
   std::size_t excess_connections() const;
-  /// For a new stream of watches, whose first state is expensive. Errors: kOverloaded.
-  Result<void> admit_watches(Instant now);
+  /// For a new stream of watches, whose first state is expensive. A stream that `can_wait` is queued for up
+  /// to about 10 s instead of being rejected, because its client would only connect again.
+  /// Errors: kOverloaded.
+  Result<Turn> admit_watches(Instant now, bool can_wait);
+  /// Runs `open` in the turn of a stream that got Turn::kLater. `open` returns false if the stream has ended.
+  void when_turn(Callback<bool()> open) { queued_.push_back(std::move(open)); }
   /// When a client whose stream was just rejected should try again. Grows with the number of rejected
   /// streams, so that retries do not arrive faster than this member can open them.
   std::chrono::seconds retry_after(Instant now) const;
@@ -82,6 +90,7 @@ class Overload {
   Instant sample_due_ = kNever;
   std::size_t streams_per_sample_ = 0;    // the current budget for new streams of watches
   std::size_t streams_since_sample_ = 0;  // including rejected streams
+  std::deque<Callback<bool()>> queued_;   // streams that wait for a later sample's budget
   Instant backlog_end_ = Instant::min();  // when the rejected streams could all be open
   Instant busy_until_ = Instant::min();
   Instant crowded_until_ = Instant::min();

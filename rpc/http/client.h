@@ -33,6 +33,7 @@ struct Client {
   Authorization credentials;             ///< empty unless the route's login policy accepts them
   const char* allowed_origin;            ///< the result of allowed_origin(), for gateway_headers()
   std::uint32_t max_heartbeat_ms = 0;    ///< from the header of a request for a stream; zero: absent
+  bool is_queued = false;                ///< the watches of the stream must wait for Overload::when_turn()
   std::shared_ptr<ReadTrace> trace = std::make_shared<ReadTrace>();  ///< see CallOptions
 
   /// The options of calls that are made for this client.
@@ -68,10 +69,14 @@ struct Client {
     return channel.is_http1() ? admit_stream(/*has_watches=*/false) : channel.check_wait_limit();
   }
   /// Errors: kOverloaded if the member has no capacity for another stream.
-  Result<void> admit_stream(bool has_watches) {
+  Result<void> admit_stream(bool has_watches, bool can_wait = false) {
     Result<void> admitted =
         channel.is_http1() ? context.overload.admit_waiting_request(account_connections()) : Result<void>();
-    if (admitted && has_watches) admitted = context.overload.admit_watches(context.loop.now());
+    if (admitted && has_watches) {
+      const auto turn = context.overload.admit_watches(context.loop.now(), can_wait);
+      is_queued = turn && *turn == Overload::Turn::kLater;
+      if (!turn) admitted = fail(turn.error());
+    }
     if (!admitted) channel.close_after_response();
     return admitted;
   }

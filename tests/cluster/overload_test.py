@@ -145,6 +145,30 @@ class Overload(unittest.TestCase):
             self.assertTrue(closed.poll(PATIENCE * 1000))
             self.assertIn("lease", self.call("leases/grant", ttlMs=1000))
 
+    def test_a_burst_of_streams_is_queued_instead_of_rejected(self):
+        hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        if hard < 4096:
+            self.skipTest("needs 4,096 file descriptors")
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+        self.start()
+        for _ in range(2100):
+            self.dial()
+        self.assertEqual(self.send("/livez").status, 200)  # The member has accepted all earlier connections.
+        burst = self.links[1:1001]
+        self.cluster.kill("n1", signal.SIGSTOP)
+        for link in burst:
+            link.request("POST", "/v1/streams/watch", json.dumps(WATCH).encode(), {"Holdfast-Max-Heartbeat-Ms": "5000"})
+        self.cluster.kill("n1", signal.SIGCONT)
+        streams = [self.enterContext(link.getresponse()) for link in burst]
+        self.assertEqual({stream.status for stream in streams}, {200})
+        queued = [stream for stream in streams if next_event(stream, "started")["heartbeatMs"] == 5000]
+        self.assertTrue(queued)
+        queued.pop().close()
+        for stream in queued:
+            first = next(line for line in stream if line.startswith(b"event: "))
+            self.assertEqual(first, b"event: watching\n")
+        self.assertEqual(next_interval(queued[0]), 100)
+
     def test_many_streams_stretch_the_heartbeats_of_clients_that_allow_it(self):
         self.start()
         header = {"Holdfast-Max-Heartbeat-Ms": "300"}

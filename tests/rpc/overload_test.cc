@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "tests/catch.h"
 
@@ -19,7 +20,7 @@ struct LoadedMember {
   void sample(int ms) { overload.record_sample(time(ms), time(ms + 200)); }
   int admitted_of_1000(int ms) {
     int admitted = 0;
-    for (int i = 0; i < 1'000; ++i) admitted += overload.admit_watches(time(ms)) ? 1 : 0;
+    for (int i = 0; i < 1'000; ++i) admitted += overload.admit_watches(time(ms), /*can_wait=*/false) ? 1 : 0;
     return admitted;
   }
 
@@ -97,6 +98,35 @@ TEST_CASE("a member with many connections opens new watches as fast as its lag a
   CHECK(member.admitted_of_1000(1'000) == 192);
   for (int ms = 2'000; ms <= 9'000; ms += 1'000) member.sample(ms);
   CHECK(member.admitted_of_1000(9'000) == 48);
+}
+
+TEST_CASE("streams that can wait are opened in order, with the budget of the next samples") {
+  LoadedMember member;
+  member.connections = 2'000;
+  const auto admit = [&member](int ms) {
+    return member.overload.admit_watches(LoadedMember::time(ms), /*can_wait=*/true);
+  };
+  REQUIRE(member.admitted_of_1000(0) == 256);
+  std::vector<int> opened;
+  for (int i = 0; i < 50 * 256; ++i) {
+    REQUIRE(admit(0).value() == Overload::Turn::kLater);
+    // The clients of the odd streams disconnect.
+    member.overload.when_turn([&opened, i] {
+      if (i % 2 == 0) opened.push_back(i);
+      return i % 2 == 0;
+    });
+  }
+  CHECK(admit(0).error().code == Errc::kOverloaded);
+
+  member.sample(0);
+  CHECK(opened.size() == 384);
+  CHECK(admit(0).value() == Overload::Turn::kLater);
+  member.sample(1'000);
+  CHECK(opened.size() == 384 + 192);
+  for (int ms = 1'200; ms <= 3'000; ms += 200) member.sample(ms);
+  CHECK(opened.size() == 25 * 256);
+  CHECK(std::ranges::is_sorted(opened));
+  CHECK(admit(3'000).value() == Overload::Turn::kNow);
 }
 
 TEST_CASE("the retry hint grows with the number of rejected streams") {

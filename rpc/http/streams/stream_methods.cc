@@ -45,17 +45,20 @@ kj::Promise<void> respond_with(Client& client, Response& response, auto params, 
   client.context.accounts.identify(
       *client.context.gate.with_token(client.caller, params.getCall().getToken().cStr()));
   auto stream = kj::heap<EventStream>(client, sources);
-  const milliseconds interval =
-      stream->enable_heartbeats(milliseconds(*heartbeat_ms), milliseconds(client.max_heartbeat_ms));
+  stream->enable_heartbeats(milliseconds(*heartbeat_ms), milliseconds(client.max_heartbeat_ms));
+  kj::Promise<void> turn = client.is_queued ? stream->wait_for_turn() : nullptr;
   const auto started = new_event<Events>("started");
   auto fields = started->call.params().template initAs<typename Events::StartedParams>();
-  fields.setHeartbeatMs(static_cast<std::uint32_t>(interval.count()));
+  fields.setHeartbeatMs(static_cast<std::uint32_t>(stream->heartbeat_interval().count()));
   fields.setClusterId(client.context.identity.cluster.value());
 
   auto request = kj::heap<StreamRequest>(StreamRequest{client, *stream, params.getCall()});
   auto written = stream->respond(client, response, params_of(*started));
   // Sources that have ended leave the writer to finish. An exception in a source aborts the response.
-  auto running = run(*request).then([]() -> kj::Promise<void> { return kj::NEVER_DONE; });
+  auto start = [run, &request = *request] {
+    return run(request).then([]() -> kj::Promise<void> { return kj::NEVER_DONE; });
+  };
+  kj::Promise<void> running = client.is_queued ? turn.then(kj::mv(start)) : start();
   return written.exclusiveJoin(kj::mv(running)).attach(kj::mv(request)).attach(kj::mv(stream));
 }
 

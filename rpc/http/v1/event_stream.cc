@@ -55,11 +55,22 @@ EventStream::EventStream(const Client& client, std::size_t sources)
   context_.overload.add_stream();
 }
 
-milliseconds EventStream::enable_heartbeats(milliseconds requested, milliseconds longest) {
+void EventStream::enable_heartbeats(milliseconds requested, milliseconds longest) {
   requested_heartbeat_ = requested;
   longest_heartbeat_ = longest;
   heartbeat_ = context_.overload.heartbeat_interval(requested, longest);
-  return heartbeat_;
+}
+
+kj::Promise<void> EventStream::wait_for_turn() {
+  is_queued_ = true;
+  heartbeat_ = std::max(requested_heartbeat_, longest_heartbeat_);
+  auto turn = kj::newPromiseAndFulfiller<void>();
+  context_.overload.when_turn([stream = kj::mv(turn.fulfiller)]() mutable {
+    const bool is_open = stream->isWaiting();
+    stream->fulfill();
+    return is_open;
+  });
+  return turn.promise.then([this] { is_queued_ = false; });
 }
 
 kj::Promise<void> EventStream::respond(Client& client, Response& response,
@@ -142,7 +153,7 @@ kj::Promise<void> EventStream::wait_for_text(kj::Timer& timer) {
 }
 
 std::string EventStream::next_heartbeat() {
-  if (heartbeat_ == milliseconds(0)) return ":\n\n";
+  if (heartbeat_ == milliseconds(0) || is_queued_) return ":\n\n";
   const milliseconds interval =
       context_.overload.heartbeat_interval(requested_heartbeat_, longest_heartbeat_);
   if (std::exchange(heartbeat_, interval) == interval) return event_head("heartbeat") + "{}\n\n";

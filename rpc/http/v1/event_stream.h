@@ -36,8 +36,13 @@ class EventStream {
   ~EventStream() noexcept(false) { context_.overload.remove_stream(); }
 
   /// Enables heartbeats. A member with many streams stretches the interval up to `longest`.
-  /// Returns: the first interval, which `started` must announce. Heartbeats announce later intervals.
-  milliseconds enable_heartbeats(milliseconds requested, milliseconds longest);
+  /// `started` must announce the first heartbeat_interval(). Heartbeats announce later intervals.
+  void enable_heartbeats(milliseconds requested, milliseconds longest);
+
+  /// Resolves in the turn of a queued stream. Until then, the stream has its longest interval and sends no
+  /// heartbeat, which would tell the client that its watches are current. Call it before respond().
+  kj::Promise<void> wait_for_turn();
+  milliseconds heartbeat_interval() const { return heartbeat_; }
 
   /// Sends the response, with `started` as the data of the first event. Without heartbeats, a
   /// silent stream contains only occasional comments. Requires: `client` and this object outlive the promise.
@@ -77,6 +82,7 @@ class EventStream {
   const node::FairTaskQueue::Owner connection_;
   std::size_t sources_;
   bool has_started_ = false;
+  bool is_queued_ = false;
   milliseconds heartbeat_{0};  // as last announced; zero: no heartbeats
   milliseconds requested_heartbeat_{0};
   milliseconds longest_heartbeat_{0};

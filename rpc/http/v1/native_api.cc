@@ -19,6 +19,8 @@ namespace holdfast::rpc::http {
 namespace {
 
 constexpr std::string_view kNativeRoot = "/v1/";
+// A client that accepts this interval tolerates 15 s of silence, which is longer than a stream is queued.
+constexpr std::uint32_t kQueuedHeartbeatMs = 5'000;
 
 /// Requires: `path` starts with kNativeRoot.
 const NativeMethod* find_native_method(std::string_view path) {
@@ -49,7 +51,9 @@ Result<void> admit_request(Client& client, const NativeMethod& method, std::stri
   if (method.answer == NativeMethod::Answer::kStream || method.answer == NativeMethod::Answer::kEvents) {
     // A queued claim is granted even if its client has no stream, and would then block the lock.
     if (body.find(R"("claims":)") != std::string_view::npos) return {};
-    return client.admit_stream(/*has_watches=*/path.ends_with("/watch"));
+    const bool can_wait =
+        method.answer == NativeMethod::Answer::kStream && client.max_heartbeat_ms >= kQueuedHeartbeatMs;
+    return client.admit_stream(/*has_watches=*/path.ends_with("/watch"), can_wait);
   }
   // Rejecting new claims keeps their streams from filling the reserved connections.
   if (path.ends_with("/enqueue") &&
@@ -62,11 +66,11 @@ Result<void> admit_request(Client& client, const NativeMethod& method, std::stri
 kj::Promise<void> serve_with_body(Client& client, const HttpRequest& request, std::string_view body,
                                   Response& response) {
   const NativeMethod& method = *find_native_method(request.path);
+  client.max_heartbeat_ms = request.path.ends_with("/watch") ? read_max_heartbeat_ms(request.headers) : 0;
   if (const auto admitted = admit_request(client, method, request.path, body); !admitted) {
     const auto retry_after = client.context.overload.retry_after(client.context.loop.now());
     return send_overloaded(response, admitted.error(), retry_after);
   }
-  client.max_heartbeat_ms = request.path.ends_with("/watch") ? read_max_heartbeat_ms(request.headers) : 0;
   if (const auto token = token_without_login(client)) {
     return serve_with_token(client, method, body, *token, response);
   }
