@@ -12,7 +12,8 @@ type Balancer struct {
 	rotation rotation
 }
 
-// Update replaces the instances. The balancer forgets the calls and failures of an instance that is not listed.
+// Update replaces the instances. The balancer forgets the calls and failures of an instance that is not listed,
+// or has a new address, port or lease.
 func (b *Balancer) Update(backends []Backend) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

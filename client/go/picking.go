@@ -42,6 +42,7 @@ type target struct {
 	failures      int     // in a row
 	openCalls     int     // attempts that have neither received a response header nor failed
 	isOnTrial     bool    // no call has succeeded since the last exclusion started
+	isUnreachable bool    // the last exclusion started with callUnreachable
 	exclusion     time.Duration
 	excludedUntil time.Time
 }
@@ -58,7 +59,7 @@ func (r *rotation) replace(backends []Backend) {
 	r.targets, r.candidates = make([]*target, len(backends)), nil
 	for i, backend := range backends {
 		t := old[backend.ID]
-		if t == nil || !t.hasAddressOf(backend.Instance) {
+		if t == nil || !t.hasAddressOf(backend.Instance) || t.Lease != backend.Lease {
 			t = &target{credit: random() / 2}
 		}
 		if r.near != "" { // The instances of a Balancer already have their proximity.
@@ -166,30 +167,38 @@ func (r *rotation) record(called Instance, outcome callOutcome, now time.Time) {
 			t.failures, t.isOnTrial = 0, false
 		case t.isExcluded(now):
 		case outcome == callUnreachable:
-			t.exclude(now)
+			t.exclude(now, outcome)
 		case outcome == callFailed:
 			t.failures++
-			if (t.isOnTrial || t.failures >= maxFailures) && 2*(r.countExcluded(now)+1) <= len(r.candidates) {
-				t.exclude(now)
+			if (t.isOnTrial || t.failures >= maxFailures) && r.canExclude(t, now) {
+				t.exclude(now, outcome)
 			}
 		}
 	}
 }
 
-func (t *target) exclude(now time.Time) {
+func (t *target) exclude(now time.Time, outcome callOutcome) {
 	if t.exclusion = shorter(2*t.exclusion, maxExclusion); now.Sub(t.excludedUntil) > probation {
 		t.exclusion = minExclusion
 	}
-	t.excludedUntil, t.isOnTrial = now.Add(t.exclusion), true
+	t.excludedUntil, t.isOnTrial, t.isUnreachable = now.Add(t.exclusion), true, outcome == callUnreachable
 }
 
-func (r *rotation) countExcluded(now time.Time) (count int) {
+// canExclude limits the exclusions for failures to half of the reachable candidates. The limit does not apply
+// while a farther candidate is healthy, because a failing zone would otherwise keep all calls.
+func (r *rotation) canExclude(failing *target, now time.Time) bool {
+	excluded, reachable := 0, len(r.candidates)
 	for _, t := range r.candidates {
-		if t.isExcluded(now) {
-			count++
+		switch {
+		case t.isExcluded(now) && t.isUnreachable:
+			reachable--
+		case t.isExcluded(now):
+			excluded++
+		case t.Proximity < failing.Proximity && !t.isOnTrial && t.failures == 0:
+			return true
 		}
 	}
-	return count
+	return 2*(excluded+1) <= reachable
 }
 
 // countRequest adds a fraction of a retry to the budget.

@@ -25,8 +25,21 @@ func TestTheFailureOfAnOldAddressIsIgnored(t *testing.T) {
 	var r rotation
 	r.replace([]Backend{{Instance: Instance{ID: "a", Address: "new"}}})
 	now := time.Now()
-	if r.record(Instance{ID: "a", Address: "old"}, callUnreachable, now); r.countExcluded(now) != 0 {
+	if r.record(Instance{ID: "a", Address: "old"}, callUnreachable, now); r.targets[0].isExcluded(now) {
 		t.Error("the instance is excluded")
+	}
+}
+
+func TestAnInstanceWithANewLeaseIsForgotten(t *testing.T) {
+	var r rotation
+	instance, now := Instance{ID: "a"}, time.Now()
+	r.replace([]Backend{{Instance: instance, Lease: 1}})
+	r.record(instance, callUnreachable, now)
+	for _, lease := range []uint64{1, 2} {
+		r.replace([]Backend{{Instance: instance, Lease: lease}})
+		if got := r.targets[0].isExcluded(now); got != (lease == 1) {
+			t.Errorf("with lease %d, the instance is excluded: %t", lease, got)
+		}
 	}
 }
 
