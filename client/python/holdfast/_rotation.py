@@ -7,7 +7,7 @@ import math
 import os
 import random
 import threading
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Literal
 
@@ -56,6 +56,7 @@ class History:
     def __init__(self) -> None:
         self.failures = 0  # in a row
         self.is_on_trial = False  # from an exclusion until the next success
+        self.is_unreachable = False  # the reason for the last exclusion
         self.open_calls: set[object] = set()  # Unlike a counter, a set needs no lock.
         self.tls_name = ""  # the name that the next TLS handshake tries first
         self._exclusion = (-math.inf, 0.0)  # The end and the length are one tuple, so that threads need no lock.
@@ -66,18 +67,22 @@ class History:
     def is_available(self) -> bool:
         return not (self.is_excluded() or (self.is_on_trial and self.open_calls))
 
-    def exclude(self) -> None:
+    def exclude(self, outcome: Outcome) -> None:
         (end, length), time = self._exclusion, now()
         if time >= end:
             length = min(2 * length, _MAX_EXCLUSION) if time < end + _PROBATION else _MIN_EXCLUSION
+            self.is_unreachable = outcome == "unreachable"
             self._exclusion, self.is_on_trial = (time + length, length), True
 
 
 class Rotation:
-    """A fixed list of instances, which any thread can use. Continues the histories and the budget of `previous`."""
+    """A fixed list of instances, which any thread can use. Continues the histories and the budget of `previous`.
+
+    `leases` contains the leases by instance ID. An instance that it omits keeps its previous lease.
+    """
 
     def __init__(self, instances: Iterable[Instance], previous: Rotation | None = None, near: str = "",
-                 is_last_known: bool = False) -> None:
+                 is_last_known: bool = False, leases: Mapping[str, object] | None = None) -> None:
         self.instances = tuple(sorted(instances, key=lambda instance: instance.id))
         self.is_last_known = is_last_known and bool(self.instances)
         self.budget: RetryBudget = previous.budget if previous else RetryBudget()
@@ -87,7 +92,10 @@ class Rotation:
         self._bounds = list(itertools.accumulate(one.weight or 1 for one in self._preferred))
         self._turns = itertools.count(_random.getrandbits(32))
         self._lock = threading.Lock()  # A forked child creates a new rotation, and therefore a new lock.
-        known = previous._histories if previous else {}
+        old, new = previous._leases if previous else {}, leases or {}
+        self._leases: dict[str, object] = {one.id: new.get(one.id, old.get(one.id)) for one in self.instances}
+        known = {key: history for key, history in (previous._histories if previous else {}).items()
+                 if old[key[0]] == self._leases.get(key[0])}
         self._histories: dict[Key, History] = {key: known.get(key) or History() for key in map(key_of, self.instances)}
 
     def pick(self, tried: Container[Key] = ()) -> Instance:
@@ -123,12 +131,12 @@ class Rotation:
         if outcome == "success":
             history.failures, history.is_on_trial = 0, False
         elif outcome == "unreachable":
-            history.exclude()
+            history.exclude(outcome)
         elif not history.is_excluded():
             with self._lock:
                 history.failures += 1
-                if (history.is_on_trial or history.failures >= _MAX_FAILURES) and self._can_exclude_another():
-                    history.exclude()
+                if (history.is_on_trial or history.failures >= _MAX_FAILURES) and self._can_exclude(instance):
+                    history.exclude(outcome)
 
     def _remaining(self, tried: Container[Key]) -> Sequence[Instance]:
         untried = [one for one in self._candidates if key_of(one) not in tried] or self._candidates
@@ -148,16 +156,27 @@ class Rotation:
                        if not (is_busy(one, history) or history.failures or history.is_on_trial)]
         return _draw(substitutes) if substitutes else instance
 
-    def _can_exclude_another(self) -> bool:
-        return sum(map(self._is_excluded, self._candidates)) < len(self._candidates) // 2
+    def _can_exclude(self, failing: Instance) -> bool:
+        """Failures exclude at most half of the reachable candidates, unless a farther candidate is healthy."""
+        excluded, reachable, proximity = 0, len(self._candidates), self._proximity(failing.zone)
+        for one in self._candidates:
+            history = self.history(one)
+            if not history.is_excluded():
+                if not (history.failures or history.is_on_trial) and self._proximity(one.zone) < proximity:
+                    return True
+            elif history.is_unreachable:
+                reachable -= 1
+            else:
+                excluded += 1
+        return 2 * (excluded + 1) <= reachable
 
-    def _is_excluded(self, instance: Instance) -> bool:
-        return self._histories[key_of(instance)].is_excluded()
+    def _proximity(self, zone: str) -> int:
+        """The length of the common prefix, plus 1 for an identical zone."""
+        return len(os.path.commonprefix([zone, self._near])) + (zone == self._near) if self._near else 0
 
     def _nearest(self, instances: Sequence[Instance]) -> Sequence[Instance]:
         if not self._near:
             return instances
-        ranks = {zone: (zone == self._near, len(os.path.commonprefix([zone, self._near])))
-                 for zone in {one.zone for one in instances}}
+        ranks = {zone: self._proximity(zone) for zone in {one.zone for one in instances}}
         best = max(ranks.values(), default=None)
         return [one for one in instances if ranks[one.zone] == best]

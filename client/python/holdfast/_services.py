@@ -451,6 +451,7 @@ class ServiceView(View[Rotation]):
                 self._listed[instance_id] = instance_from(change["instance"])
             elif last and not change["unroutable"]:
                 self._departed[instance_id] = last
+        leases = {key: change["instance"].get("lease") for key, change in self._batch.items() if not change["removed"]}
         self._batch, self._is_first_batch = {}, False
         while len(self._departed) > _MAX_DEPARTED:
             del self._departed[next(iter(self._departed))]
@@ -458,7 +459,7 @@ class ServiceView(View[Rotation]):
         instances = (one for one in self._listed.values() or last_known if self._tags.issubset(one.tags))
         if self._linearizable and not self._is_current:
             self._confirmed = now()
-        self.state = Rotation(instances, self.state, self._near, is_last_known=not self._listed)
+        self.state = Rotation(instances, self.state, self._near, is_last_known=not self._listed, leases=leases)
         self._origin = {"clusterId": str(self._cluster_id), "revision": revision}  # The ID is 0 until the watch opens.
         self._is_current = True  # set before the listener runs
         self.publish_confirmed(self.state)

@@ -211,6 +211,7 @@ class _ResponseBody(httpx.SyncByteStream, httpx.AsyncByteStream):
     def __init__(self, stream: object, attempts: Attempts) -> None:
         self._stream = stream
         self._attempts = attempts
+        self._is_cancelled = False
 
     def __iter__(self) -> Iterator[bytes]:
         try:
@@ -220,9 +221,16 @@ class _ResponseBody(httpx.SyncByteStream, httpx.AsyncByteStream):
             raise
 
     async def __aiter__(self) -> AsyncIterator[bytes]:
+        has_data = False
         try:
             async for chunk in cast(httpx.AsyncByteStream, self._stream):
+                has_data = has_data or bool(chunk)
                 yield chunk
+        except asyncio.CancelledError:
+            self._is_cancelled = True
+            if not has_data:  # A later cancellation has no outcome, because the caller may be ending a long stream.
+                self._attempts.record("failure")
+            raise
         except _FAILURES:
             self._attempts.record("failure")
             raise
@@ -232,5 +240,6 @@ class _ResponseBody(httpx.SyncByteStream, httpx.AsyncByteStream):
         cast(httpx.SyncByteStream, self._stream).close()
 
     async def aclose(self) -> None:
-        self._attempts.record("success")
+        if not self._is_cancelled:
+            self._attempts.record("success")
         await cast(httpx.AsyncByteStream, self._stream).aclose()

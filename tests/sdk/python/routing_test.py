@@ -27,6 +27,14 @@ class Cases(unittest.TestCase):
                 for step in case["steps"]:
                     self.run_step(step, case.get("near", ""))
 
+    def test_an_instance_with_a_new_lease_is_forgotten(self) -> None:
+        one = instance({"id": "a"})
+        rotation = Rotation([one], leases={"a": "1"})
+        rotation.record(one, "unreachable")
+        for leases, is_on_trial in (({"a": "1"}, True), ({}, True), ({"a": "2"}, False)):
+            rotation = Rotation([one], rotation, leases=leases)
+            self.assertEqual(rotation.history(one).is_on_trial, is_on_trial, leases)
+
     def run_step(self, step: dict[str, Any], near: str) -> None:
         rotation = self.rotation
         listed = {one.id: one for one in rotation.instances}

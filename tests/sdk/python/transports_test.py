@@ -54,7 +54,7 @@ class Scenarios:
         self.enterContext(mock.patch("holdfast._rotation._MIN_EXCLUSION", 600))
         # The first usable instance is picked, so that a test decides the order of the attempts.
         self.enterContext(mock.patch.object(Rotation, "pick", lambda rotation, tried: min(
-            rotation.instances, key=lambda one: (key_of(one) in tried, rotation._is_excluded(one)))))
+            rotation.instances, key=lambda one: (key_of(one) in tried, rotation.history(one).is_excluded()))))
         self.recorded = self.enterContext(mock.patch.object(Rotation, "record", autospec=True, side_effect=Rotation.record))
         self.opened = self.enterContext(mock.patch.object(Rotation, "open_call", autospec=True, side_effect=Rotation.open_call))
         self.addCleanup(lambda: self.assertEqual(self.open_calls(), [], "a call has stayed open"))
@@ -284,6 +284,25 @@ class AsyncHttpx(Scenarios, SdkCase):
         self.serve("a", "refuse").server_activate()  # The kernel accepts connections, but no thread responds.
         asyncio.run(run())
         self.assertEqual(self.outcomes(), ["a failure"])
+
+    def test_a_cancelled_body_is_a_failure_only_before_its_first_byte(self):
+        async def run(chunks):
+            async def body():
+                for chunk in chunks:
+                    yield chunk
+                asyncio.current_task().cancel()
+                await asyncio.Event().wait()
+
+            async with holdfast.aio.Client(self.endpoint, timeout=PATIENCE) as client:
+                base = httpx.MockTransport(lambda _: httpx.Response(200, content=body()))
+                async with httpx.AsyncClient(transport=holdfast.httpx.AsyncTransport(client, base)) as session:
+                    with self.assertRaises(asyncio.CancelledError):
+                        await asyncio.create_task(session.get(self.url))
+
+        self.serve("a")
+        for chunks, outcomes in (([], ["a failure"]), ([b"part"], [])):
+            asyncio.run(run(chunks))
+            self.assertEqual(self.outcomes(), outcomes)
 
     def open(self, ca=None, **options):
         run, client = self.enterContext(asyncio.Runner()).run, holdfast.aio.Client(self.endpoint, timeout=PATIENCE)
