@@ -9,8 +9,10 @@ import type { Outcome, Target } from "./picker.js";
 import { after } from "./time.js";
 import { ignore, onAbort } from "./waiting.js";
 
+/** Leaves time to try another instance if the instance's host is down. */
+const CONNECT_TIMEOUT_MS = 2000;
 /** These limits are those of Node's fetch(). */
-const CONNECT_TIMEOUT_MS = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 const SILENCE_TIMEOUT_MS = 300_000;
 const UNSUPPORTED_HEADERS = ["expect", "keep-alive", "transfer-encoding", "upgrade"];
 /** No instance causes these errors. */
@@ -84,11 +86,16 @@ function receiveHeader(outgoing: Outgoing, destination: Destination, instance: T
         fail(new AttemptFailure(stage, error), stage === "connecting" ? "unreachable" : "failure");
       }
     };
-    const cancelTimer = after(CONNECT_TIMEOUT_MS, () => failInStage(new Error("connecting timed out")));
+    let cancelTimer = after(CONNECT_TIMEOUT_MS, () => failInStage(new Error("connecting timed out")));
     const unlink = onAbort(outgoing.request.signal, () => fail(outgoing.request.signal.reason, "failure"));
     const stopWaiting = (): void => {
       cancelTimer();
       unlink();
+    };
+    const startHandshake = (): void => {
+      stage = "handshake";
+      cancelTimer();
+      cancelTimer = after(HANDSHAKE_TIMEOUT_MS, () => failInStage(new Error("the TLS handshake timed out")));
     };
     const connected = (): void => {
       stage = "sent";
@@ -101,7 +108,7 @@ function receiveHeader(outgoing: Outgoing, destination: Destination, instance: T
     request.on("socket", (socket) => {
       if (request.reusedSocket) connected();
       else if (outgoing.url.protocol === "http:") socket.once("connect", connected);
-      else socket.once("connect", () => stage = "handshake").once("secureConnect", connected);
+      else socket.once("connect", startHandshake).once("secureConnect", connected);
     });
     request.on("response", (message) => {
       isSettled = true;

@@ -22,6 +22,7 @@ export interface Target {
 
 interface Entry<T> {
   readonly instance: T;
+  readonly lease: string | undefined;
   readonly nearness: number;
   readonly history: History;
 }
@@ -32,7 +33,7 @@ interface History {
   failures: number;
   /** True from an exclusion until the next success. */
   isOnTrial: boolean;
-  exclusion?: { readonly lengthMs: number; readonly until: number };
+  exclusion?: { readonly lengthMs: number; readonly until: number; readonly reason: Outcome };
 }
 
 type Weighted = Entry<{ readonly weight: number }>;
@@ -50,10 +51,14 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
     this.#near = near;
   }
 
-  update(instances: readonly T[]): void {
-    const all = instances.map((instance) => {
-      const history = this.#find(instance)?.history ?? { openCalls: 0, failures: 0, isOnTrial: false };
-      return { instance, nearness: nearness(instance.zone, this.#near), history };
+  /** `leases` has the same order as `instances`. An instance with a new lease starts a new history. */
+  update(instances: readonly T[], leases: readonly string[] = []): void {
+    const all = instances.map((instance, index) => {
+      const known = this.#find(instance);
+      const lease = leases[index];
+      const isSame = known !== undefined && known.lease === lease;
+      const history = isSame ? known.history : { openCalls: 0, failures: 0, isOnTrial: false };
+      return { instance, lease, nearness: nearness(instance.zone, this.#near), history };
     });
     this.#entries = new Map(all.map((entry) => [entry.instance.id, entry]));
     this.#candidates = narrow(all, ({ instance }) => instance.weight > 0);
@@ -91,13 +96,12 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
     if (isExcluded(entry, time)) return;
     if (outcome === "failure") {
       if (++history.failures < FAILURES_TO_EXCLUDE && !history.isOnTrial) return;
-      const excluded = this.#candidates.filter((other) => other === entry || isExcluded(other, time));
-      if (2 * excluded.length > this.#candidates.length) return;
+      if (!this.#canExclude(entry, time)) return;
     }
     const last = history.exclusion;
     const isRepeated = last && time < last.until + PROBATION_MS;
     const lengthMs = isRepeated ? Math.min(2 * last.lengthMs, MAX_EXCLUSION_MS) : FIRST_EXCLUSION_MS;
-    history.exclusion = { lengthMs, until: time + lengthMs };
+    history.exclusion = { lengthMs, until: time + lengthMs, reason: outcome };
     history.isOnTrial = true;
   }
 
@@ -111,6 +115,15 @@ export class Picker<T extends Target & { readonly weight: number; readonly zone:
     if (this.#budget < REQUESTS_PER_RETRY) return false;
     this.#budget -= REQUESTS_PER_RETRY;
     return true;
+  }
+
+  /** Failures exclude at most half of the reachable candidates, unless a farther candidate is healthy. */
+  #canExclude(failing: Entry<T>, time: number): boolean {
+    const included = this.#candidates.filter((entry) => !isExcluded(entry, time));
+    if (included.some((entry) => entry.nearness < failing.nearness && isHealthy(entry))) return true;
+    const excluded = this.#candidates.filter((entry) =>
+      isExcluded(entry, time) && entry.history.exclusion?.reason === "failure");
+    return 2 * (excluded.length + 1) <= included.length + excluded.length;
   }
 
   #find({ id, address, port }: Target): Entry<T> | undefined {
@@ -140,8 +153,11 @@ function replaceIfBusy<E extends Weighted>(turn: E, choices: E[]): E {
   const allShares = totalShareOf(choices);
   const isBusy = (entry: E): boolean => entry.history.openCalls * allShares >= allCalls * shareOf(entry);
   if (!isBusy(turn)) return turn;
-  const isHealthy = ({ history }: E): boolean => history.failures === 0 && !history.isOnTrial;
   return entryAt(choices.filter((entry) => isHealthy(entry) && !isBusy(entry)), Math.random()) ?? turn;
+}
+
+function isHealthy({ history }: Entry<unknown>): boolean {
+  return history.failures === 0 && !history.isOnTrial;
 }
 
 function hasTrialCall({ history }: Entry<unknown>): boolean {

@@ -376,7 +376,7 @@ export class Resolver implements Disposable {
       this.#routable.size > 0 || (lost.has(one.id) && !one.strictHealth);
     const data = [...this.#fallback.values()].filter(usable);
     this.#instances = Object.freeze(data.map(toInstance));
-    this.picker.update(this.#instances);
+    this.picker.update(this.#instances, data.map(({ lease }) => String(lease)));
     this.#setLastKnown(this.#routable.size === 0 && data.length > 0);
     this.#onChange?.update(this.#instances);
     return data;

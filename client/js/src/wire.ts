@@ -49,6 +49,7 @@ export interface Instance {
   zone: string;
   version: string;
   strictHealth: boolean;
+  lease?: Int64;
 }
 
 export interface InstanceChange { instance: Instance; removed: boolean; unroutable?: boolean }

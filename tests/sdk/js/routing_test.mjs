@@ -47,3 +47,15 @@ for (const { name, near, steps } of CASES) {
     }
   });
 }
+
+it("an instance with a new lease is forgotten", (test) => {
+  test.mock.method(performance, "now", () => 0);
+  const picker = new Picker("a");
+  const instances = ["a", "b"].map((id) => ({ id, address: "127.0.0.1", port: 80, weight: 1, zone: id }));
+  picker.update(instances, ["1", "2"]);
+  picker.record(instances[0], "unreachable");
+  for (const [lease, picked] of [["1", "b"], ["3", "a"]]) {
+    picker.update(instances, [lease, "2"]);
+    assert.equal(picker.pick().id, picked);
+  }
+});
