@@ -33,6 +33,8 @@ final class OkHttpConnector {
     private static final String SUFFIX = ".service.holdfast";
     private static final int FIRST_ALIAS = 1024;
     private static final int MAX_ALIASES = 65_536 - FIRST_ALIAS;
+    /** Leaves time to try another instance if the instance's host is down. */
+    private static final int MAX_CONNECT_MILLIS = 2000;
     /** The result of looking up a service. TCP cannot connect to this multicast address by mistake. */
     private static final byte[] PLACEHOLDER = {(byte) 224, 0, 0, 0};
 
@@ -154,7 +156,9 @@ final class OkHttpConnector {
                     throw new UnknownHostException(target.address());
                 }
                 InetAddress ip = ips.get(Math.floorMod(failures, ips.size()));
-                super.connect(new InetSocketAddress(ip, target.port()), timeoutMillis);
+                int limit = timeoutMillis == 0 ? MAX_CONNECT_MILLIS // 0 means no timeout.
+                        : Math.min(timeoutMillis, MAX_CONNECT_MILLIS);
+                super.connect(new InetSocketAddress(ip, target.port()), limit);
             } catch (IOException e) {
                 alias.failures().compareAndSet(failures, failures + 1);
                 throw new Unreachable("cannot connect to " + target.host() + " at " + target.address()

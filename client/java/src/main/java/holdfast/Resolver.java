@@ -284,7 +284,9 @@ public final class Resolver implements AutoCloseable {
 
     private void publish(List<Json> selected) {
         List<Instance> instances = selected.stream().map(Instance::from).toList();
-        router.setInstances(instances);
+        Map<String, Long> leases = new TreeMap<>();
+        selected.forEach(instance -> leases.put(instance.text("id"), instance.number("lease")));
+        router.setInstances(instances, leases);
         listeners.publish(instances);
     }
 

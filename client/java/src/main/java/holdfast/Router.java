@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -50,6 +51,8 @@ final class Router {
         private volatile int failures;
         /** Set from the start of an exclusion until the next success. */
         private volatile boolean isOnTrial;
+        /** The reason for the last exclusion. */
+        private volatile boolean isUnreachable;
         private volatile long exclusionEnd = Long.MIN_VALUE;
         private volatile long exclusionMillis;
 
@@ -65,11 +68,12 @@ final class Router {
             return failures > 0 || isOnTrial;
         }
 
-        void exclude(long now) {
+        void exclude(long now, Outcome outcome) {
             exclusionMillis = now > exclusionEnd + PROBATION_MILLIS ? FIRST_MILLIS
                     : Math.min(2 * exclusionMillis, LONGEST_MILLIS);
             exclusionEnd = now + exclusionMillis;
             isOnTrial = true;
+            isUnreachable = outcome == Outcome.UNREACHABLE;
         }
     }
 
@@ -96,6 +100,8 @@ final class Router {
     private volatile List<Instance> instances = List.of();
     private volatile List<Candidate> candidates = List.of();
     private volatile Map<Target, History> histories = Map.of();
+    /** By instance ID. */
+    private volatile Map<String, Long> leases = Map.of();
 
     Router(String near, LongSupplier clockMillis) {
         this.near = near;
@@ -106,13 +112,17 @@ final class Router {
         return instances;
     }
 
-    /** Forgets the failures and the open calls of the instances that were removed or have moved. */
-    void setInstances(List<Instance> current) {
+    /** Forgets the history of the instances that were removed, have moved or have a new lease. */
+    void setInstances(List<Instance> current, Map<String, Long> currentLeases) {
         monitor.run(() -> {
             Map<Target, History> next = new HashMap<>();
-            List<Candidate> all = current.stream().map(each -> new Candidate(each, historyOf(each))).toList();
+            List<Candidate> all = current.stream().map(each -> {
+                boolean hasSameLease = Objects.equals(leases.get(each.id()), currentLeases.get(each.id()));
+                return new Candidate(each, hasSameLease ? historyOf(each) : new History());
+            }).toList();
             all.forEach(each -> next.put(Target.of(each.instance()), each.history()));
             histories = next;
+            leases = currentLeases;
             candidates = narrow(all, each -> each.instance().weight() > 0);
             instances = current;
         });
@@ -159,8 +169,8 @@ final class Router {
             } else if (!history.isExcluded(now)) {
                 history.failures = Math.min(history.failures + 1, MAX_FAILURES);
                 boolean keepsFailing = history.isOnTrial || history.failures == MAX_FAILURES;
-                if (outcome == Outcome.UNREACHABLE || keepsFailing && leavesHalf(history, now)) {
-                    history.exclude(now);
+                if (outcome == Outcome.UNREACHABLE || keepsFailing && canExclude(instance, now)) {
+                    history.exclude(now, outcome);
                 }
             }
         });
@@ -199,10 +209,21 @@ final class Router {
         return substitutes.isEmpty() ? next : atPosition(substitutes, ThreadLocalRandom.current().nextLong());
     }
 
-    private boolean leavesHalf(History next, long now) {
-        return candidates.stream().map(Candidate::history)
-                .filter(history -> history == next || history.isExcluded(now)).count()
-                <= candidates.size() / 2;
+    /** Failures exclude at most half of the reachable candidates, unless a farther candidate is healthy. */
+    private boolean canExclude(Instance failing, long now) {
+        int excluded = 0;
+        int reachable = candidates.size();
+        for (Candidate each : candidates) {
+            History history = each.history();
+            if (history.isExcluded(now) && history.isUnreachable) {
+                reachable--;
+            } else if (history.isExcluded(now)) {
+                excluded++;
+            } else if (!history.hasFailed() && nearness(each.instance()) < nearness(failing)) {
+                return true;
+            }
+        }
+        return 2 * (excluded + 1) <= reachable;
     }
 
     private int nearness(Instance instance) {
@@ -212,7 +233,7 @@ final class Router {
         while (shared < limit && zone.charAt(shared) == near.charAt(shared)) {
             shared++;
         }
-        return zone.equals(near) ? Integer.MAX_VALUE : shared;
+        return !near.isEmpty() && zone.equals(near) ? Integer.MAX_VALUE : shared;
     }
 
     /** Divides the range of an unsigned position among the choices, in proportion to their weights. */

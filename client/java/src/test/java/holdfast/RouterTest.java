@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /** Runs the routing cases that all SDKs share, on a simulated clock. */
@@ -31,6 +32,19 @@ class RouterTest {
                 .stream().map(one -> dynamicTest(one.text("name"), () -> run(one)));
     }
 
+    @Test
+    void anInstanceWithANewLeaseIsForgotten() {
+        var router = new Router("a", () -> 0);
+        List<Instance> instances =
+                Stream.of("a", "b").map(id -> Instance.of(id, "127.0.0.1", 80).withZone(id)).toList();
+        router.setInstances(instances, Map.of("a", 1L));
+        router.record(instances.get(0), Router.Outcome.UNREACHABLE);
+        router.setInstances(instances, Map.of("a", 1L));
+        assertEquals("b", router.pick(List.of()).orElseThrow().id());
+        router.setInstances(instances, Map.of("a", 2L));
+        assertEquals("a", router.pick(List.of()).orElseThrow().id());
+    }
+
     private static void run(Json routingCase) {
         var now = new AtomicLong(-60_000); // System.nanoTime can be negative.
         var router = new Router(routingCase.text("near"), now::get);
@@ -39,7 +53,7 @@ class RouterTest {
             String label =
                     routingCase.text("name") + ": " + new String(step.encode(), StandardCharsets.UTF_8);
             if (step.has("list")) {
-                router.setInstances(step.list("list").stream().map(RouterTest::instance).toList());
+                router.setInstances(step.list("list").stream().map(RouterTest::instance).toList(), Map.of());
             } else if (step.has("record")) {
                 var outcome = Router.Outcome.valueOf(step.text("record").toUpperCase(Locale.ROOT));
                 repeat(step.number("times"), () -> router.record(find(router, step.text("id")), outcome));
