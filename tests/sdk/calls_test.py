@@ -98,6 +98,18 @@ class Policy(Calls):
         self.assertIn(len(self.received("drop")), range(150 + 50, 150 + 50 + 30 + 10))
 
 
+class DroppedHandshakes(Calls):
+    def test_connecting_leaves_time_for_another_instance(self):
+        if not self.sdk.limits_connecting:
+            self.skipTest("Python uses the connect timeout of the application")
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=0))
+        self.enterContext(socket.create_connection(listener.getsockname()))  # Linux ignores handshakes while the backlog is full.
+        self.cluster.register(self.name, "hung", port=listener.getsockname()[1])
+        self.serve("a")
+        for _ in range(4):  # The deadline is just below the default connect timeout of OkHttp and fetch.
+            self.assertEqual(self.call(method="POST", body="once", timeout_ms=9500)["body"], "a")
+
+
 class SteadyTraffic(Calls):
     """Calls arrive at a fixed rate, and do not wait for earlier calls. One of four instances is broken and stays registered."""
 

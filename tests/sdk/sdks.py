@@ -44,11 +44,14 @@ class Sdk:
     uses_http: bool = True
     # The adapter runs each task of `contend` in a thread, because it uses blocking calls.
     needs_thread_per_task: bool = False
+    # The transport has its own timeout for connecting to an instance.
+    limits_connecting: bool = True
 
 
 SDKS = {
-    "python": Sdk(lambda: [sys.executable, ROOT / "tests/sdk/python/adapter.py", "sync"], needs_thread_per_task=True),
-    "asyncio": Sdk(lambda: [sys.executable, ROOT / "tests/sdk/python/adapter.py", "asyncio"]),
+    "python": Sdk(lambda: [sys.executable, ROOT / "tests/sdk/python/adapter.py", "sync"], needs_thread_per_task=True,
+                  limits_connecting=False),
+    "asyncio": Sdk(lambda: [sys.executable, ROOT / "tests/sdk/python/adapter.py", "asyncio"], limits_connecting=False),
     "go": Sdk(lambda: [build("go") / "adapter"]),
     # By default, the JVM caches the addresses of a name for 30 s.
     "java": Sdk(lambda: java("-Dsun.net.inetaddr.ttl=0", "Adapter")),

@@ -170,6 +170,21 @@ class Resolver(Scenario):
         self.add("stays")
         self.assertTrue(any(returns_first() for _ in range(3)), "the instance stays excluded")
 
+    def test_a_new_lease_ends_an_exclusion(self):
+        def returns_first():
+            """A loaded machine can outlast the exclusions, so one of several attempts must succeed."""
+            self.add("marker")
+            resolver = self.client.open("resolver", service=self.name)
+            self.fail_a_call(resolver, "stays")
+            self.fail_a_call(resolver, "restarts")
+            self.cluster.register(self.name, "restarts")
+            self.add("marker", port=8082)
+            until(lambda: self.client.call("pick", handle=resolver)["port"] == 8082, "the resolver has both changes")
+            return set(self.picks(resolver, 20)) == {"marker", "restarts"}
+        self.add("stays")
+        self.add("restarts")
+        self.assertTrue(any(returns_first() for _ in range(3)), "the instance stays excluded")
+
     def test_critical_instances_receive_traffic_only_if_all_are_critical(self):
         self.add("a")
         self.add("b")
