@@ -58,7 +58,8 @@ func (f *fleet) connectToHoldfast() (starter, error) {
 }
 
 func (f *fleet) connectToEtcd() (starter, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: f.endpoints})
+	// Without DialTimeout, the client gives up a lease whose first renewal takes 5 s.
+	client, err := clientv3.New(clientv3.Config{Endpoints: f.endpoints, DialTimeout: f.ttl})
 	return func(ctx context.Context, service, id string) error {
 		lease, err := client.Grant(ctx, int64(f.ttl.Seconds()))
 		if err != nil {
