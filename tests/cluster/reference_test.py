@@ -1,4 +1,4 @@
-"""The generated parts of the manual match the programs. tests/style checks the log events."""
+"""The generated parts of the manual, and its tables of events and conditions, match the programs. tests/style checks the log events."""
 import pathlib
 import re
 import sys
@@ -10,6 +10,11 @@ from cluster import BIN, Cluster
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "packaging"))
 import reference  # noqa: E402
 import source_facts  # noqa: E402
+
+
+def names_in_tables(page: str, title: str, column: int) -> set[str]:
+    section = (reference.DOCS / "operating" / page).read_text(encoding="utf-8").partition(f"# {title}\n")[2].partition("\n#")[0]
+    return {name for row in section.splitlines() if row.startswith("| ") for name in re.findall(r"`(\w+)`", row.split("|")[column])}
 
 
 class Reference(unittest.TestCase):
@@ -46,6 +51,22 @@ class Reference(unittest.TestCase):
         source = (pathlib.Path(__file__).parents[1] / "sim/invariant.cc").read_text(encoding="utf-8")
         self.assertIn("mutual exclusion", named)
         self.assertEqual(named - set(re.findall(r'return "(.+)";', source)), set())
+
+    def test_the_runbook_lists_the_types_and_causes_of_events(self) -> None:
+        schemas = reference.openapi(BIN / "holdfastd")["components"]["schemas"]
+        for schema, section, column in (("Events.Type", "Types", 2), ("Events.Cause", "Causes", 1)):
+            names = {re.sub(r"(?=[A-Z])", "_", name).lower() for name in schemas[schema]["enum"]}
+            self.assertEqual(names_in_tables("runbook.md", section, column), names)
+
+    def test_the_manual_lists_the_conditions(self) -> None:
+        """The sources have no list of the names, so the patterns match the places that create a condition."""
+        files = ("node/condition.h", "node/condition.cc", "node/memory/memory_quota.cc", "rpc/accounts/limit_warnings.cc",
+                 "rpc/methods/member_status.cc", "server/reports/member_reporter.cc", "server/reports/slowness.cc",
+                 "client/calls/cluster_requests.cc")
+        starts = r'push_back\(\s*\{|Condition\{|return \{\{?|check\(|observe\(\{|unwell\(std::move\(health\), |string_view k\w+ = '
+        created = set(re.findall(rf'(?:{starts})\s*"([a-z_]+)"', "".join(map(source_facts.source, files))))
+        sections = (("monitoring.md", "Conditions"), ("monitoring.md", "Warnings about limits"), ("runbook.md", "Reports of members"))
+        self.assertEqual({name for page, title in sections for name in names_in_tables(page, title, 1)}, created)
 
     def test_every_exported_metric_is_listed(self) -> None:
         """metrics_test.py checks the opposite direction."""
