@@ -15,7 +15,7 @@ from deployment import ADS_QUOTA, DISK_MIB, MAX_CONNECTIONS, MIB, RECOVERY_LIMIT
 from driver import Driver
 from members import LIMIT
 from operations import backup, replace_disk, replace_disk_of, replace_machine, restart, settings_file, shuffled_members
-from workload import Step, Workload
+from workload import STEP_LIMIT, Step, Workload
 
 LONG_KEY = "shop/" + "k" * 8000  # A long key fills the budget with few watches.
 PAGE_BYTES = 4096
@@ -123,12 +123,14 @@ def write_cache(cluster: Deployment, load: Workload, thousands: int) -> int:
 
 def fill_disks(cluster: Deployment, load: Workload) -> None:
     """Writes history. A checkpoint frees temporary files, so the disks are full only if the rejections outlast several checkpoints."""
-    accepted = time.monotonic()
-    while time.monotonic() < accepted + 4:
-        if cluster.write(random_values(load, "batch/state/", 10, 100_000), tolerate="disk_full"):
-            accepted = time.monotonic()
-        time.sleep(0.1)
-    await_warning(cluster, "short_of_space")
+    def fills() -> bool:
+        accepted = time.monotonic()
+        while time.monotonic() < accepted + 4:
+            if cluster.write(random_values(load, "batch/state/", 10, 100_000), tolerate="disk_full"):
+                accepted = time.monotonic()
+            time.sleep(0.1)
+        return "short_of_space" in cluster.conditions()  # A slow checkpoint can free its files after the last rejection.
+    eventually(fills, "the disks are full", STEP_LIMIT)
 
 
 def recover_from_full_disk(cluster: Deployment, load: Workload) -> None:
