@@ -277,6 +277,9 @@ void World::tell_connection(Member& a, Member& b) {
 }
 
 void World::heal() {
+  static constexpr auto has_no_repair = [](Member& member) {
+    return member.disk().is_checkpoint_unwritable() && member.logged_membership().voters.size() == 1;
+  };
   faults_.end();
   network_.calm();
   for (auto& member : members_) {
@@ -285,9 +288,7 @@ void World::heal() {
     // A majority without a state needs an operator.
     if (member->disk().checkpoint_damage() == Damage::kRows)
       member->disk().set_checkpoint_damage(Damage::kHistory);
-    const bool has_no_repair =
-        member->disk().is_checkpoint_unwritable() && member->logged_membership().voters.size() == 1;
-    if (!member->serves() || member->has_lost_files() || has_no_repair) member->crash();
+    if (!member->serves() || member->has_lost_files() || has_no_repair(*member)) member->crash();
     member->resume();
     if (find(oracle_.membership(), member->id())) member->revive();
     member->start();
@@ -296,6 +297,7 @@ void World::heal() {
   for (int i = 1; i < 200; ++i) {
     schedule_.after(milliseconds(100) * i, [this] {
       for (auto& member : members_) {
+        if (has_no_repair(*member)) member->crash();  // the other voters may be removed after the healing
         if (find(oracle_.membership(), member->id())) member->revive();
         member->start();
       }

@@ -112,6 +112,13 @@ TEST_CASE("a second member is rolled back only after the first has durably recov
   CHECK((result.failure ? result.failure->what : "") == "");
 }
 
+// n3 could not write its damaged checkpoint, and became the only voter after the faults had ended. Only an
+// operator can help such a member, and the world's operator had already finished.
+TEST_CASE("a member with an unwritable checkpoint is recovered if it becomes the only voter later") {
+  const WorldResult result = run(20270104899);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
 /// The first failure among some seeds whose worlds have that bug in their disks or clients.
 template <typename Break>
 Failure first_failure(std::uint64_t seeds, Break break_it) {
