@@ -300,6 +300,11 @@ class LongLists(SingleNode):
         done = self.run_cli("locks")
         self.assertEqual((done.json, done.err), ({"locks": []}, b""))
 
+    def test_an_empty_list_explains_how_it_could_miss_an_outage(self):
+        for options, advice in (((), b"no events found\n"), (("--serializable",), b"also run holdfast status"),
+                                (("--until", "1s"), b"try a later --until")):
+            self.assertIn(advice, self.run_cli("events", "--service", "unused", *options, text=True, must_succeed=True).err)
+
 
 class Folding(SingleNode):
     server_options = ("--max-txn-ops", "1500")
