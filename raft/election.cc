@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "raft/data_ids.h"
+#include "raft/founding.h"
 #include "raft/long_work.h"
 #include "raft/outbox.h"
 #include "raft/role.h"
@@ -83,6 +84,9 @@ void record_vote(Replica& replica, MemberId from, bool granted) {
   if (auto* candidate = std::get_if<Candidate>(&replica.role)) votes = &candidate->votes;
   if (!votes) return;
   votes->emplace(from, granted);
+  // The first entry must record the data ids of a majority, but a lost connection erases the id.
+  if (std::holds_alternative<Candidate>(replica.role) && is_unwritten(replica))
+    std::erase_if(*votes, [&](const auto& vote) { return vote.second && !info_of(replica, vote.first); });
   conclude(replica, quorum::count(replica.membership(), *votes));
 }
 

@@ -39,8 +39,17 @@ void notice_compaction(Replica& replica, MemberId to, Progress& progress) {
   replica.output.need_snapshot.push_back(to);
 }
 
+/// A member whose data id is not on record cannot campaign. If it had the only copy of a cluster's first
+/// entry, its log would also keep the other members from bootstrapping again.
+bool waits_for_leaders_disk(const Replica& replica, MemberId follower) {
+  const Index first = replica.leading()->first_of_term;
+  return replica.persistence.durable() < first &&
+         recorded_data_id(*replica.log.memberships().at(std::max(first, replica.commit)), follower).empty();
+}
+
 /// Returns: was anything sent?
 bool send_entries(Replica& replica, MemberId to, Progress& progress) {
+  if (waits_for_leaders_disk(replica, to)) return false;
   bool sent = false;
   const Options& options = replica.options;
   while (progress.may_send_entries(options.max_appends_in_flight, options.max_bytes_in_flight)) {
