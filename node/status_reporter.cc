@@ -70,7 +70,7 @@ void StatusReporter::report_waiting() {
          {"explanation",
           "a new cluster starts only after every initial member has confirmed that it is new; start the "
           "missing members. If you use --cluster, you can also restart all members with a list that omits "
-          "them"}});
+          "them. After a restore with etcd's tools, restore again with such a list"}});
   }
   const raft::Status status = driver_.status();
   if (status.in_doubt != std::exchange(in_doubt_, status.in_doubt)) {

@@ -88,7 +88,7 @@ EtcdFiles find_etcd_files(const fs::path& directory) {
   const bool has_guard = is_file_at(directory / kEtcdGuard) || is_directory_at(directory / kEtcdGuard);
   const fs::file_type member = type_at(directory / kEtcdMember);
   return {.is_present = is_file_at(directory / kEtcdDatabase) || is_directory_at(directory / "member/wal"),
-          .is_recorded = !mark.empty() && now == mark,
+          .is_recorded = !mark.empty(),
           .has_run = !recorded.empty() && !now.empty() && now != recorded,
           .awaits_retirement = has_guard || (member == fs::file_type::regular && !mark.empty()) ||
                                (member == fs::file_type::not_found && !recorded.empty())};

@@ -16,7 +16,7 @@ inline constexpr const char* kEtcdDatabase = "member/snap/db";
 
 struct EtcdFiles {
   bool is_present = false;   ///< member/ contains data
-  bool is_recorded = false;  ///< it is as record_etcd_data() found it, and has never been retired
+  bool is_recorded = false;  ///< record_etcd_data() has found data, which has never been retired
   bool has_run = false;      ///< it has changed since record_etcd_data()
   /// retire_etcd_data() was prepared or interrupted, or its file is missing. Version 0.6.0 prepared nothing.
   bool awaits_retirement = false;

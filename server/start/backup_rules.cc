@@ -118,8 +118,11 @@ Result<std::optional<Backup>> usable_backup(const Options& options, const Backup
 }
 
 std::string origin_of(const Backup& backup) {
-  if (!backup.raised_revision) return backup.facts.digest;
-  return backup.facts.digest + "+" + std::to_string(backup.raised_revision.value());
+  std::string origin = backup.facts.digest;
+  if (backup.raised_revision) origin += "+" + std::to_string(backup.raised_revision.value());
+  // Version 0.6.0 imports other rows from such a snapshot, so its members must not join this cluster.
+  if (backup.etcd && (backup.etcd->is_recovery || backup.etcd->embedded)) origin += "+recovery";
+  return origin;
 }
 
 bool is_restored_from(const storage::Identity& identity, const RestoreFile& file) {

@@ -53,10 +53,14 @@ Planner::Action Planner::inspect() { return then(&Planner::examine, action::Insp
 Planner::Action Planner::examine() {
   const DirectoryFacts& directory = facts_.directory;
   if (directory.restored && !restart_.is_reload) {
-    if (!directory.etcd.is_recorded || !(directory.member || directory.fault || directory.has_lost_log))
+    // An offline tool may have changed the recorded files, which must not roll back a member's writes.
+    const bool is_written = directory.member && !stored().is_unwritten;
+    if (!directory.etcd.is_recorded || !has_data() || (directory.etcd.has_run && !is_written))
       return adopt_restored();
     // As in etcd, the members of the restore override the options.
     options_.cluster.clear();
+    // The record does not cover the member list, so reconsider() detects a corrected restore.
+    if (directory.member && !is_written && options_.restore.empty()) use_restored();
   }
   if (std::exchange(options_.rejoin, false) && !restart_.is_reload && (directory.member || directory.fault))
     return then(&Planner::rejoin, action::AskCluster{kRejoinTimeout});
@@ -78,22 +82,39 @@ Planner::Action Planner::adopt_restored() {
                       "or move member/ elsewhere to start with " +
                       options_.restore.string());
   }
-  if (directory.member || directory.fault || directory.has_lost_log)
-    return then(&Planner::inspect, action::SetAside{});
   if (directory.restored->size() == 1 && options_.cluster.size() > 1) {
     notices_.push_back({LogLevel::kWarn, "restored_alone",
                         "the restore lists only one member, so this member forms a cluster of its own; add "
                         "the other members to it, or restore again with --name, --initial-cluster and "
                         "--initial-advertise-peer-urls on every member"});
   }
+  use_restored();
+  return has_data() ? then(&Planner::check_restored, action::ReadBackups{options_.restore}) : bootstrap();
+}
+
+void Planner::use_restored() {
+  const std::vector<ClusterMember>& members = *facts_.directory.restored;
   // A restore without flags creates the single member "default", which etcd then renames.
-  options_.cluster = directory.restored->size() > 1 ? *directory.restored : std::vector<ClusterMember>();
+  options_.cluster = members.size() > 1 ? members : std::vector<ClusterMember>();
   options_.join.clear();
   options_.discovery = {};
   options_.automatic = {};
   options_.restore = options_.data_dir / storage::kEtcdDatabase;
   options_.restoring.allows_other_members = true;
-  return bootstrap();
+}
+
+/// The member's data stays in place unless the restore can replace it.
+Planner::Action Planner::check_restored() {
+  const auto backup = usable_backup(options_, facts_.backups);
+  if (!backup) return action::Refuse{backup.error()};
+  if (auto identity = found_identity(options_, origin_of(**backup)); !identity)
+    return action::Refuse{identity.error()};
+  return then(&Planner::check_bootstrap, action::SetAside{});
+}
+
+bool Planner::has_data() const {
+  const DirectoryFacts& directory = facts_.directory;
+  return directory.member || directory.fault || directory.has_lost_log;
 }
 
 /// The option can stay in the configuration, so the data is set aside only if the cluster awaits a new
@@ -240,8 +261,8 @@ Planner::Action Planner::check_admission() {
     notices_.back().key = "leader";
     const MemberId id = node::find_named(*leader.committed, name())->id;
     chosen_ = {{leader.cluster, id, name(), "", *leader.committed, leader.founders}};
-    const bool has_data = self_.data == node::DataState::kWritten || facts_.directory.has_lost_log;
-    return has_data ? then(&Planner::create, action::SetAside{}) : create();
+    const bool is_used = self_.data == node::DataState::kWritten || facts_.directory.has_lost_log;
+    return is_used ? then(&Planner::create, action::SetAside{}) : create();
   }
   if (options_.force_new_cluster) {
     return then(

@@ -55,12 +55,16 @@ class Planner {
   const StoredMember& stored() const { return *facts_.directory.member; }
   std::string name() const { return options_.name.value_or(kDefaultName); }
   bool is_automatic() const { return !options_.automatic.address.empty(); }
+  bool has_data() const;
+  /// Replaces the options of a bootstrap with those of the restored member/.
+  void use_restored();
   void note_unused_restore(const storage::Identity& identity, bool is_written);
 
   Action enter();
   Action inspect();
   Action examine();
   Action adopt_restored();
+  Action check_restored();
 
   // A directory with a member.
   Action rejoin();

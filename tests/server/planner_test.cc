@@ -95,6 +95,8 @@ class StartWorld {
     directory_.is_registered = has("registered");
     directory_.etcd = {.is_present = has("etcd"), .is_recorded = has("recorded"), .has_run = has("etcd-ran")};
     if (has("etcdutl")) directory_.restored = options_in("CLUSTER").cluster;
+    if (has("etcdutl-two")) directory_.restored = options_in("OTHER_CLUSTER").cluster;
+    if (has("etcdutl-others")) directory_.restored = parse_cluster("a=a:2380,b=b:2380").value();
     if (has("etcdutl-one")) directory_.restored = parse_cluster("default=localhost:2380").value();
     restart_.is_reload = has("reload");
     facts_.nonce = "nonce";
@@ -121,10 +123,12 @@ class StartWorld {
 
   void add_member() {
     const bool is_alone = has("single") || has("restored") || has("survivor");
-    const char* const backup = has("restored") || has("restoring")  ? "BACKUP"
-                               : has("survivor") || has("follower") ? storage::kNewClusterFile
-                                                                    : "";
-    storage::Identity identity = found_identity(options_in(is_alone ? "" : "CLUSTER"), backup).value();
+    const char* const backup = has("same-restore")                   ? "db"
+                               : has("restored") || has("restoring") ? "BACKUP"
+                               : has("survivor") || has("follower")  ? storage::kNewClusterFile
+                                                                     : "";
+    const char* const bootstrap = has("same-restore") ? "ETCD" : is_alone ? "" : "CLUSTER";
+    storage::Identity identity = found_identity(options_in(bootstrap), backup).value();
     identity.data_id = "n0";
     if (!is_alone) cluster_ = identity;
     const bool is_unwritten = has("unwritten") || has("restoring");
