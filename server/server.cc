@@ -315,7 +315,8 @@ void Server::start_load_monitor() {
   client_monitor_ = std::make_unique<ClientMonitor>(api_server_->context(), connections_, *to_clients_.count,
                                                     buffer_budgets_, memory_, logging_);
   api_server_->context().server.closed_idle_connections = &client_monitor_->closed_connections();
-  reporter_ = std::make_unique<MemberReporter>(api_server_->context(), logging_, run_, random_seed());
+  reporter_ = std::make_unique<MemberReporter>(api_server_->context(), logging_, run_,
+                                               options_.election_timeout, random_seed());
   api_server_->context().server.slowness = [this] { return reporter_->slowness(); };
   load_monitor_ = std::make_unique<LoadMonitor>(loop_, *to_clients_.count, overload, *node_, *memory_release_,
                                                 *client_monitor_, *reporter_);

@@ -39,8 +39,12 @@ Slowness::Sample measure_slowness(Instant now, Duration lag, const node::WriteCo
 }  // namespace
 
 MemberReporter::MemberReporter(rpc::ServiceContext& context, LogSink& logging, const RunStart& start,
-                               std::uint64_t seed)
-    : context_(context), logging_(logging), random_(seed), calls_(context) {
+                               Duration election_timeout, std::uint64_t seed)
+    : context_(context),
+      logging_(logging),
+      election_timeout_(election_timeout),
+      random_(seed),
+      calls_(context) {
   add({.type = timeline::Type::kMemberStarted,
        .id = std::string(release_version()),
        .detail = start.number > 1 ? "start " + std::to_string(start.number) : "",
@@ -52,8 +56,9 @@ MemberReporter::MemberReporter(rpc::ServiceContext& context, LogSink& logging, c
 void MemberReporter::sample(Instant now, Duration lag) {
   const std::vector<node::Condition> conditions = context_.node.conditions();
   if (std::ranges::count(conditions, "stopping", &node::Condition::name) > 0) return;
-  if (const auto pause = slowness_.add(measure_slowness(now, lag, context_.data_directory.log)))
-    conditions_.observe(*pause, now - lag, now);
+  Slowness::Sample measured = measure_slowness(now, lag, context_.data_directory.log);
+  if (context_.node.is_leader()) measured.election_timeout = election_timeout_;
+  if (const auto pause = slowness_.add(measured)) conditions_.observe(*pause, now - lag, now);
   if (std::string rejection = std::exchange(context_.counters.last_rejection, {}); !rejection.empty())
     conditions_.observe({"writes_rejected", std::move(rejection)}, now, now);
   for (const node::Condition& condition : conditions) conditions_.observe(condition, now, now);

@@ -18,7 +18,8 @@ namespace holdfast::server {
 class MemberReporter {
  public:
   /// `context` and `logging` must outlive this object.
-  MemberReporter(rpc::ServiceContext& context, LogSink& logging, const RunStart& start, std::uint64_t seed);
+  MemberReporter(rpc::ServiceContext& context, LogSink& logging, const RunStart& start,
+                 Duration election_timeout, std::uint64_t seed);
 
   /// Call this several times per second. `lag`: how late the event loop has made the call.
   void sample(Instant now, Duration lag);
@@ -39,6 +40,7 @@ class MemberReporter {
 
   rpc::ServiceContext& context_;
   LogSink& logging_;
+  const Duration election_timeout_;
   Random random_;
   Slowness slowness_;
   ConditionChanges conditions_;

@@ -15,6 +15,7 @@ constexpr std::size_t kWindowSamples = 25;
 constexpr Duration kLateSample = milliseconds(75);
 constexpr std::size_t kMinLateSamples = 8;
 constexpr Duration kMinPause = std::chrono::seconds(2);
+constexpr Duration kMinLeaderPause = milliseconds(500);
 constexpr Duration kSlowLogWrite = milliseconds(100);
 constexpr std::uint64_t kMinSlowLogWrites = 3;
 constexpr Duration::rep kBusyPercent = 80;
@@ -41,11 +42,15 @@ node::Condition short_of_cpu(Duration lag, Duration::rep percent) {
 
 std::optional<node::Condition> Slowness::add(const Sample& sample) {
   const Sample previous = window_.empty() ? sample : window_.back();
+  // The lag omits the part of the pause before the sample was due, and the last heartbeat is older still.
+  const Duration min_pause = previous.election_timeout
+                                 ? std::clamp(*previous.election_timeout * 2 / 3, kMinLeaderPause, kMinPause)
+                                 : kMinPause;
   // A write to the log that spans a pause says nothing about the disk.
   if (sample.lag >= kMinPause) window_.clear();
   window_.push_back(sample);
   if (window_.size() > kWindowSamples) window_.pop_front();
-  if (sample.lag < kMinPause) return std::nullopt;
+  if (sample.lag < min_pause) return std::nullopt;
   const std::string length = duration_text(std::chrono::round<std::chrono::seconds>(sample.lag));
   if (cpu_percent(previous, sample) >= kBusyPercent)
     return node::Condition{"paused",

@@ -127,5 +127,16 @@ TEST_CASE_METHOD(SampledMember, "a pause is reported once, and causes no warning
   CHECK(step(3s, 100).value().reason.find("event loop was busy") != std::string::npos);
 }
 
+// A pause of a second caused an election, and no event named its cause.
+TEST_CASE_METHOD(SampledMember, "a short pause is reported only by a member that was the leader") {
+  step(0ms, 5);
+  CHECK_FALSE(step(1900ms, 0));
+  sample.election_timeout = 1s;
+  step(0ms, 5);
+  CHECK_FALSE(step(500ms, 0));
+  sample.election_timeout.reset();
+  CHECK(step(700ms, 0).value().reason.starts_with("did not run for 1s"));
+}
+
 }  // namespace
 }  // namespace holdfast::server
