@@ -186,8 +186,9 @@ std::set<TimelineEvent::Kind> incomplete_kinds(const Timeline& timeline, Moment 
 void report_incomplete(const Timeline& timeline, const std::set<TimelineEvent::Kind>& kinds) {
   std::map<std::string, std::vector<std::string>> names_by_time;
   for (const TimelineEvent::Kind kind : kinds) {
-    const std::string cause =
-        kind == TimelineEvent::Kind::kKey ? ", because the key history was compacted" : "";
+    const std::string cause = kind == TimelineEvent::Kind::kKey
+                                  ? ", because the key history was compacted or a backup was restored"
+                                  : "";
     names_by_time[moment_text(timeline.complete_since.at(kind)) + cause].push_back(
         enum_name(kEventKindNames, kind));
   }

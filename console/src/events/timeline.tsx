@@ -98,7 +98,7 @@ function Completeness({ page: { complete }, sinceMs }: { page: EventPage; sinceM
         <li key={kept.kind}>
           <strong>{KIND_LABELS[kept.kind]}:</strong>{" "}
           {Number(kept.sinceMs) > sinceMs ? `complete since ${formatTime(kept.sinceMs)}` : whole}
-          {kept.kind === "key" && Number(kept.sinceMs) > sinceMs && ", because the history was compacted"}
+          {kept.kind === "key" && Number(kept.sinceMs) > sinceMs && ", because of a compaction or a restore"}
         </li>
       ))}
     </ul>
