@@ -152,13 +152,17 @@ void RightsChecker::follow_revocations(const state::Operation& operation, Index 
 
 /// A change of rights takes those out of the queues who may not wait there, and nobody else.
 void RightsChecker::check_claims(const Rights& rights, const state::Machine& machine) {
-  const std::set<Claim> waiting = waiters_of(machine);
+  std::set<Claim> remaining = waiters_of(machine);
+  // The removal of a waiter can grant the lock to those behind it.
+  for (const auto& [name, lock] : machine.locks().all()) {
+    for (const auto& [token, holder] : lock.holders) remaining.emplace(name, holder.lease, holder.attempt);
+  }
   for (const Claim& claim : waited_) {
     const std::string& lock = std::get<0>(claim);
     const bool may_wait = rights.mode != auth::Mode::kOn ||
                           rights.allows(claimants_[claim], needs_of(state::ReleaseLock{lock, {}}));
     if (!may_wait && claimants_[claim]) verdict_.count(Figure::kClaimDenied);
-    if (may_wait == waiting.contains(claim)) continue;
+    if (may_wait == remaining.contains(claim)) continue;
     verdict_.fail(
         Invariant::kRights,
         "a claim on " + lock + (may_wait ? " ends, though it has the right" : " outlasts its right"));
