@@ -60,7 +60,9 @@ Result<Backup> World::leave(bool with_log) {
   };
   if (!run_until(std::chrono::seconds(1), find_able)) {
     heal();
-    run_until(std::chrono::seconds(30), find_able);
+    // A member in doubt needs the operator if another voter has lost its disk (seed 1020270404224).
+    if (!run_until(std::chrono::seconds(30), find_able) && accept_older_copies())
+      run_until(std::chrono::seconds(30), find_able);
   }
   if (able.empty()) return fail(Errc::kUnavailable, "nobody has a checkpoint");
   return left_by(*able[random_.below(able.size())], with_log);
