@@ -47,6 +47,11 @@ class Application(SdkClient):
         key, value = COUNTERS + self.name, str(next(self.counter)).encode().hex()
         return (key, value), self.driver.outcome(self.driver.send("put", key=key, value=value))
 
+    def forget_step(self) -> None:
+        """Without this, the adapter's handles would look like a leak of the SDK."""
+        if self.name in sdks.SDKS:
+            self.driver.call("forget", after=self.follower)
+
     def has_received(self, write: Write) -> bool:
         """Adds the new events to `watched`, and returns whether both the watch and the follower have received the write."""
         for event in self.driver.events(self.watch):

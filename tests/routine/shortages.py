@@ -324,11 +324,13 @@ def memory(cluster: Deployment, load: Workload) -> None:
 
 
 def leases(cluster: Deployment, load: Workload) -> None:
-    with contextlib.ExitStack() as stack:
-        client = etcd_client(stack, cluster, cluster.leader(), "batch")
+    def fills() -> bool:
         while (outcome := client.outcome(client.send("grant_leases", count=1000))) != "disk_full":
             assert outcome in ("ok", "unknown", "overloaded"), outcome
-    await_warning(cluster, "low_memory")
+        return "low_memory" in cluster.conditions()  # The rejections start at the warning, and the history can still shrink.
+    with contextlib.ExitStack() as stack:
+        client = etcd_client(stack, cluster, cluster.leader(), "batch")
+        eventually(fills, "the leases fill the memory", STEP_LIMIT)
     lock_as_ads(cluster)
     assert top_rows(cluster)[0][0] == "batch"
     maintain(cluster, load)

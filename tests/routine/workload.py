@@ -52,6 +52,7 @@ class Workload(Round):
         assert not violations, "\n".join([f"{len(violations)} violations:", *violations[:20]])
         for application in self.applications:
             application.watched.clear()
+            application.forget_step()
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:

@@ -212,7 +212,7 @@ class Adapter {
         {"observe", &Adapter::observe},    {"register", &Adapter::register_instance},
         {"update", &Adapter::update},      {"set_health", &Adapter::set_health},
         {"resolver", &Adapter::resolver},  {"is_stale", &Adapter::is_stale},
-        {"pick", &Adapter::pick}};
+        {"pick", &Adapter::pick},          {"forget", &Adapter::forget}};
     return (this->*operations.at(op))(request);
   }
 
@@ -255,6 +255,14 @@ class Adapter {
     std::shared_ptr<Client> closing;  // destroyed after the mutex is released
     const std::lock_guard guard(mutex_);
     closing.swap(client_);
+    return {};
+  }
+
+  Json forget(const Json& request) {
+    std::map<int, std::shared_ptr<Handle>> forgotten;  // destroyed after the mutex is released
+    const std::lock_guard guard(mutex_);
+    while (!handles_.empty() && handles_.rbegin()->first > request.at("after"))
+      forgotten.insert(handles_.extract(std::prev(handles_.end())));
     return {};
   }
 

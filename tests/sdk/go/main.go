@@ -48,7 +48,7 @@ type item struct {
 }
 
 type request struct {
-	ID, Port, Permits                    int
+	ID, Port, Permits, After             int
 	Tasks, Locks, Workers, Count         int
 	Op, Key, Prefix, Name, Once, Type    string
 	Service, Instance, Address, Health   string
@@ -154,6 +154,18 @@ func (a *adapter) write(message object) {
 	if err := a.output.Encode(message); err != nil {
 		log.Fatal(err)
 	}
+}
+
+func forget(c *call) (object, error) {
+	for _, table := range []*sync.Map{&c.adapter.handles, &c.adapter.cancellations} {
+		table.Range(func(id, _ any) bool {
+			if id.(int) > c.After {
+				table.Delete(id)
+			}
+			return true
+		})
+	}
+	return nil, nil
 }
 
 func describe(err error) object {

@@ -17,7 +17,7 @@ type call struct {
 }
 
 var operations = map[string]func(*call) (object, error){
-	"connect": connect, "release": release,
+	"connect": connect, "release": release, "forget": forget,
 	"close": func(c *call) (object, error) { return nil, c.client.Close() },
 
 	"get": get, "list": list, "put": put, "delete": deleteKey, "transact": transact,

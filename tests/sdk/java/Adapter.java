@@ -31,6 +31,10 @@ public final class Adapter {
                 operations.markCancelled(handle);
                 threads.get(handle).cancel(handle);
                 Message.of("id", id).with("ok", new Message()).print();
+            } else if (request.text("op").equals("forget")) {
+                threads.keySet().removeIf(one -> one > request.integer("after"));
+                operations.forget(request.integer("after"));
+                Message.of("id", id).with("ok", new Message()).print();
             } else {
                 RequestThread thread = request.has("inside") ? threads.get(request.integer("inside"))
                         : RequestThread.start(id, () -> operations.isLock(id));

@@ -91,6 +91,11 @@ final class Operations {
         return handles.get(handle) instanceof Lock;
     }
 
+    void forget(long after) {
+        handles.keySet().removeIf(handle -> handle > after);
+        cancelled.removeIf(handle -> handle > after);
+    }
+
     void markCancelled(long handle) {
         cancelled.add(handle);
     }

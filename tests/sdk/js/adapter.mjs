@@ -135,6 +135,12 @@ const operations = {
     await (target.release ?? target.deregister ?? target.close).call(target);
   },
 
+  forget({ after }) {
+    for (const table of [handles, cancellations]) {
+      for (const handle of table.keys()) if (handle > after) table.delete(handle);
+    }
+  },
+
   async get({ key }) {
     const entry = await client.get(key);
     return { entry: entry ? entryJson(entry) : null };

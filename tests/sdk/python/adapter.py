@@ -99,6 +99,11 @@ class Adapter:
     async def close(self, _):
         await result(self.client.close())
 
+    async def forget(self, request):
+        for table in (value for value in vars(self).values() if isinstance(value, dict)):
+            for handle in [one for one in table if one > request["after"]]:
+                del table[handle]
+
     async def get(self, request):
         return {"entry": entry_json(await result(self.client.get(request["key"])))}
 
