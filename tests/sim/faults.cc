@@ -266,7 +266,11 @@ void Faults::wipe(Member& member, Duration down) {
 }
 
 void Faults::damage_commit(Member& member, Duration down) {
-  member.disk().begin_last_commit();
+  // A lone voter has no other voter to survey, so it may lose even the change that added one (seed
+  // 20270405132).
+  const raft::Membership& stored = member.durable_membership();
+  if (stored.voters.size() != 1 || stored.is_joint() || stored.voters.front().id != member.id())
+    member.disk().begin_last_commit();
   const auto forget = [this, &member] {
     if (!member.up() || !may_lose_disk(members_, oracle_, member.id())) return false;
     member.crash();

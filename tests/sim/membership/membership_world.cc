@@ -160,7 +160,11 @@ bool MembershipWorld::has_lost_majority() const {
 
 /// A volume that its own process has set aside counts as surviving, because no fault has removed it.
 bool MembershipWorld::lacks_majority(const std::vector<raft::Member>& voters) const {
-  const auto has_survived = [this](const raft::Member& voter) {
+  const bool has_started =
+      std::ranges::any_of(voters, [](const auto& voter) { return !voter.data_id.empty(); });
+  const auto has_survived = [this, has_started](const raft::Member& voter) {
+    // After the first election, a voter counts only once a leader has recorded it (seed 20270411884).
+    if (has_started && voter.data_id.empty()) return false;
     // Without a record, the voter's volume is the first volume with its ID.
     const auto volume =
         std::find_if(site_.volumes.begin(), site_.volumes.end(), [&voter](const Volume& each) {
