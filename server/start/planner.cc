@@ -59,8 +59,11 @@ Planner::Action Planner::examine() {
       return adopt_restored();
     // As in etcd, the members of the restore override the options.
     options_.cluster.clear();
-    // The record does not cover the member list, so reconsider() detects a corrected restore.
-    if (directory.member && !is_written && options_.restore.empty()) use_restored();
+    // The record does not cover the member list. reconsider() detects a corrected list of several members.
+    if (directory.member && !is_written && options_.restore.empty()) {
+      if (directory.restored->size() == 1 && stored().membership.voters.size() > 1) return adopt_restored();
+      use_restored();
+    }
   }
   if (std::exchange(options_.rejoin, false) && !restart_.is_reload && (directory.member || directory.fault))
     return then(&Planner::rejoin, action::AskCluster{kRejoinTimeout});

@@ -4,6 +4,7 @@ import os
 import shutil
 import unittest
 
+from cluster import eventually
 from migration_page import DEADLINE, HAS_ETCDUTL, Site
 
 TOOL = "etcdutl" if HAS_ETCDUTL else "etcdctl"
@@ -59,10 +60,11 @@ class Machine(unittest.TestCase):
     def save(self) -> None:
         self.etcdctl(f"snapshot save {self.snapshot}")
 
-    def restore(self, names_member: bool = False, only_member: bool = False) -> None:
+    def restore(self, names_member: bool = False, only_member: bool = False, members: tuple[str, ...] = ()) -> None:
         self.stop()
-        peer = self.site.url("n1", 2380)
-        options = f"--name n1 --initial-advertise-peer-urls {peer} --initial-cluster n1={peer}" if names_member else ""
+        peers = [(name, self.site.url(name, 2380)) for name in members or ("n1",)]
+        options = (f"--name {peers[0][0]} --initial-advertise-peer-urls {peers[0][1]} --initial-cluster "
+                   + ",".join(map("=".join, peers))) if names_member or members else ""
         restored = self.site.dir / "restored"
         self.site.ok(f"{TOOL} snapshot restore {self.snapshot} --data-dir {restored} {options}")
         self.site.ok(f"rm -rf {self.data / 'member' if only_member else self.data}")
@@ -103,6 +105,31 @@ class Snapshots(Machine):
         self.etcdctl("put later kept")
         self.start(HOLDFAST)
         self.assertEqual(self.etcdctl("get later"), "later\nkept\n")
+
+    def test_a_rejected_restore_leaves_the_data_in_place(self) -> None:
+        self.start(HOLDFAST)
+        self.save()
+        self.etcdctl("put later kept")
+        self.restore(only_member=True, members=("n2", "n3"))
+        self.assertIn("does not list this member", self.refusal(HOLDFAST))
+        shutil.rmtree(self.data / "member")
+        self.start(HOLDFAST)
+        self.assertEqual(self.etcdctl("get later"), "later\nkept\n")
+
+    def test_a_restore_with_a_corrected_member_list_replaces_the_first(self) -> None:
+        self.start(HOLDFAST)
+        self.etcdctl("put saved 1")
+        self.save()
+        self.restore(members=("n1", "n2"))
+        for _ in range(2):  # The second start resumes with the same list.
+            self.launch(HOLDFAST)
+            eventually(lambda: "names=n2 " in self.log(), "n1 waits for n2", DEADLINE)
+        self.restore(only_member=True, members=("n1", "n3"))
+        self.launch(HOLDFAST)
+        eventually(lambda: "names=n3 " in self.log(), "n1 waits for n3", DEADLINE)
+        self.restore(only_member=True, members=("n1",))
+        self.start(HOLDFAST)
+        self.assertEqual(self.etcdctl("get saved"), "saved\n1\n")
 
     def test_etcd_runs_from_the_snapshot_and_its_changes_come_back(self) -> None:
         lease = self.fill()
