@@ -93,8 +93,7 @@ void Faults::cause_one() {
     case 18:
       member.disk().set_checkpoint_damage(random_.chance(50) ? Damage::kHistory : Damage::kRows);
       if (member.disk().checkpoint_damage() == Damage::kRows && random_.chance(50)) crash(member, a_while);
-      return schedule_.after(std::chrono::seconds(4),
-                             [&member] { member.disk().set_checkpoint_damage(Damage::kNone); });
+      return end_damage_later(member);
     case 19:
       member.lose_files();
       return schedule_.after(a_while, [&member] {
@@ -105,6 +104,14 @@ void Faults::cause_one() {
     default:
       return rot(member, a_while);
   }
+}
+
+/// The damaged disk may be away when the time has passed (seed 20270410275).
+void Faults::end_damage_later(Member& member) {
+  schedule_.after(std::chrono::seconds(4), [this, &member] {
+    member.disk().set_checkpoint_damage(Damage::kNone);
+    if (member.disk_is_away()) end_damage_later(member);
+  });
 }
 
 Duration Faults::a_while() {

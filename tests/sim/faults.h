@@ -73,6 +73,7 @@ class Faults {
   void wipe(Member& member, Duration down);
   bool may_begin_anew(const Member& member) const;
   void put_back(Duration down);
+  void end_damage_later(Member& member);
   void damage_commit(Member& member, Duration down);
   void take_turns_with_clone(Member& member, Duration down);
   void empty_disks(Duration down);

@@ -98,6 +98,8 @@ void Pod::after(Duration delay, Callback<void()> task) {
 }
 
 void Pod::receive_inquiry(const node::MemberReport& inquiry, Callback<void(node::MemberReport)> respond) {
+  // A response can also show the leader that this process is not the recorded member (seed 20270416458).
+  if (member()) site_.checker.inquiry_sent(ordinal_, manager_->report());
   if (member()) return manager_->receive_inquiry(inquiry, std::move(respond));
   if (waiting_) respond(*waiting_);
 }
