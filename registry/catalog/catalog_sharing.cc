@@ -156,6 +156,7 @@ void CatalogEditor::set_other_nodes(const Key& key, std::vector<std::string> nod
   }
   next.other_nodes = std::move(nodes);
   table_.set_service(key, std::make_shared<const Service>(std::move(next)));
+  settle(table_.service(key)->name);
   touch(Topic::kDepartures);
   follow_host_maintenance(key);
 }

@@ -74,6 +74,7 @@ class CatalogTable {
   Revision index(Topic topic, std::string_view name = {}) const;
 
   // A null record erases the row. A service requires its node, and a check its service.
+  // Replacing the record of a service's only failing instance resets the flags of its Failing.
   void set_node(const std::string& name, Shared<Node> node);
   void set_service(const Key& key, Shared<Service> service);
   void set_check(const Key& key, Shared<Check> check);

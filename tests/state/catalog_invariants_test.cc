@@ -50,6 +50,15 @@ void check_mirror(const Machine& machine, const catalog::Key& key, Coverage& cov
   ++coverage[is_fallback ? "failing open" : "unlisted"];
 }
 
+/// A member that loads a checkpoint derives these flags from the registry.
+void check_failing(const Machine& machine) {
+  const auto& summaries = machine.registry().summaries();
+  for (const auto& [name, failing] : machine.catalog().all_failing()) {
+    REQUIRE(failing.has_passing == (summaries.contains(name) && summaries.at(name).passing_in_rotation > 0));
+    REQUIRE(failing.fails_open == (machine.registry().health(name).routing() != Routing::kHealthy));
+  }
+}
+
 void check_sessions(const Machine& machine, Coverage& coverage) {
   const catalog::CatalogTable& table = machine.catalog();
   for (const auto& [id, session] : table.rows().sessions.all()) {
@@ -127,6 +136,7 @@ TEST_CASE("random operations keep the catalog, the registry, the sessions and th
         REQUIRE((node->is_permanent || !machine.catalog().is_empty_node(name)));
       for (const auto& [topic, index] : machine.catalog().rows().indexes.all())
         REQUIRE(index <= machine.revision());
+      check_failing(machine);
       check_sessions(machine, coverage);
       if (step % 25 == 0) cluster.check_checkpoint();
     }

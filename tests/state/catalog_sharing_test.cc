@@ -113,6 +113,20 @@ TEST_CASE("the hosts of finished jobs do not displace a host with a session") {
   CHECK(cluster.table().service({"n1", "db-1"})->other_nodes.size() == catalog::kMaxOtherNodes);
 }
 
+// The second registration canceled the deadline, except on members that loaded a checkpoint afterwards.
+TEST_CASE("an unreachable instance is unlisted on time although another agent registers it") {
+  SharedCatalog cluster;
+  cluster.upgrade();
+  cluster.commit(CatalogCluster::web("other", {}, "n3"));
+  const catalog::Check probe = SharedCatalog::probe("10.1.0.9:5432", "10.0.0.1");
+  cluster.commit(SharedCatalog::db("n1", {probe}));
+  cluster.commit(catalog::ReportProbes{
+      {{{"n1", probe.id}, cluster.stored()->revisions.modified, catalog::Health::kCritical, "", 1min}}});
+  cluster.commit(SharedCatalog::db("n2", {probe}));
+  cluster.pass(1min);
+  CHECK(cluster.table().service({"n1", "db-1"})->unlisted_since);
+}
+
 TEST_CASE("equal IDs stay separate if their addresses differ or belong to each host") {
   for (const std::string address : {"", "127.0.0.1", "::1", "localhost", "/run/db.sock", "10.1.0.8"}) {
     SharedCatalog cluster;
