@@ -134,8 +134,9 @@ void CatalogEditor::follow_registry() {
         raise_index(Topic::kDepartures);
       }
       if (is_removal) raise_index(Topic::kService, lower_case(service));
-      settle(service);
     }
+    // mirror() settles before it lists an instance again, so the catalog's own changes need this too.
+    settle(service);
     if (is_removal && registry_.spellings(service).empty()) {
       table_.rows().indexes.erase(topic_key(Topic::kService, lower_case(service)));
       raise_index(Topic::kEmptyServices);

@@ -61,6 +61,21 @@ TEST_CASE_METHOD(TwoInstances,
   CHECK(table().next_deadline() == nullptr);
 }
 
+// Only a member that loaded a checkpoint afterwards scheduled the second instance for unlisting.
+TEST_CASE_METHOD(TwoInstances, "an instance counts as passing when its failed check moves to its node") {
+  unlist_first();
+  report_unreachable("n2");
+  RegisterInstance other{"web", {}};
+  other.instance.id = "other";
+  other.instance.health = Health::kWarning;
+  other.is_without_lease = true;
+  REQUIRE(apply(other).reply);
+  commit(catalog::Register{agent(), {}, {{.id = "service:a", .name = "check", .status = Health::kPassing}}});
+  REQUIRE(is_in_registry_list("n1"));
+  pass(minutes(1));
+  CHECK(is_unlisted("n2"));
+}
+
 TEST_CASE_METHOD(TwoInstances, "an instance that responds with an error stays listed") {
   report("n1", Health::kCritical);
   CHECK(table().next_deadline() == nullptr);
