@@ -306,10 +306,15 @@ void Checker::check_applied(const Member& member, const state::Machine& machine)
     verdict_.fail(Invariant::kStateMachineSafety, member.name() + ": applied what is not committed");
     return;
   }
-  if (machine.applied() && Oracle::state_of(machine) != oracle_.state_at(machine.applied())) {
-    verdict_.fail(Invariant::kStateMachineSafety,
-                  member.name() + ": its state differs at " + std::to_string(machine.applied().value()));
-  }
+  if (!machine.applied()) return;
+  const Oracle::State found = Oracle::state_of(machine);
+  const Oracle::State& expected = oracle_.state_at(machine.applied());
+  if (found == expected) return;
+  const std::string part = found.digest != expected.digest     ? "state"
+                           : found.catalog != expected.catalog ? "catalog"
+                                                               : "history";
+  verdict_.fail(Invariant::kStateMachineSafety,
+                member.name() + ": its " + part + " differs at " + std::to_string(machine.applied().value()));
 }
 
 /// A member has applied every entry that was committed before the time at which it claims to have been

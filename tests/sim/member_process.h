@@ -16,12 +16,13 @@ class Member::Process final : public node::Loop,
                               public node::LogStore,
                               public node::CheckpointStore,
                               public node::SnapshotStore,
-                              public node::Transport {
+                              public node::Transport,
+                              public LogSink {
  public:
   Process(Member& member, Found found)
       : links(member.lax_links_),
         member_(member),
-        node_(options_of(member), {*this, *this, *this, *this, *this, logging_}, std::move(found.restored),
+        node_(options_of(member), {*this, *this, *this, *this, *this, *this}, std::move(found.restored),
               std::move(found.machine)),
         others_(member, member.schedule_, member.network_, member.observer_.find),
         service_({*this, [this](Duration delay, Callback<void()> task) { after(delay, std::move(task)); },
@@ -34,6 +35,10 @@ class Member::Process final : public node::Loop,
   bool has_lost_files = false;
   raft::DiskSpace space = raft::DiskSpace::kEnough;
   Links links;
+
+  void write(LogLevel, std::string_view event, std::initializer_list<LogField> fields) override {
+    member_.verdict_.log(member_.name(), event, fields);
+  }
 
   void run(Callback<void()> what) {
     if (paused) {
@@ -207,7 +212,6 @@ class Member::Process final : public node::Loop,
   }
 
   Member& member_;
-  NullLogSink logging_;
   Instant alarm_ = kNever;
   bool alarm_missed_ = false;             // it came while the process stood still
   std::deque<Callback<void()>> waiting_;  // while it stands still: its own completions

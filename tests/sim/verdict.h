@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/digest.h"
+#include "base/logging.h"
 #include "tests/sim/figures.h"
 #include "tests/sim/invariant.h"
 #include "tests/sim/schedule.h"
@@ -38,6 +39,13 @@ class Verdict {
     trace_.add(std::string_view(who));
     (trace_.add(static_cast<std::uint64_t>(numbers)), ...);
     if (out_) print((std::string(what) + " " + who + ... + (" " + std::to_string(numbers))));
+  }
+  /// Prints a line of a member's log. The line is not part of the trace's digest.
+  void log(const std::string& member, std::string_view event, std::initializer_list<LogField> fields) const {
+    if (!out_) return;
+    std::string line = "log " + member + " event=" + std::string(event);
+    for (const LogField& field : fields) line += " " + std::string(field.key) + "=" + field.value;
+    print(line);
   }
   void count(Figure figure) { ++figures_[static_cast<std::size_t>(figure)]; }
   const Figures& figures() const { return figures_; }

@@ -93,6 +93,9 @@ void draw_old_cluster(Random& random, WorldOptions& options) {
   options.is_survivor = random.chance(25);
   if (options.is_survivor) options.voters = 1;
   options.mistaken_backup = options.voters > 1 && random.chance(25);
+  // A rejection that another message has overtaken can cost a follower a further snapshot, which must not
+  // take half a minute.
+  if (draw_options(options.old_cluster).large_values) options.node.snapshot_piece_bytes += 16'384;
 }
 
 /// Histories are short here, and so are their limits.
