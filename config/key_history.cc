@@ -12,12 +12,12 @@ constexpr std::size_t kFewSteps = 8;
 }  // namespace
 
 void KeyHistory::add(Step newest, Revision first) {
-  if (!steps_) steps_ = std::make_unique<Steps>();
   // A row that came from another member may say that it was changed in the future.
-  if (!steps_->empty() && step(steps_->back()).at >= newest.at) return insert(newest);
-  const std::size_t size = steps_->size();
+  if (!empty() && step(steps_->back()).at >= newest.at) return insert(newest);
+  const std::size_t count = size();
   // So that each step is moved once at most, on the average.
-  if (size >= kFewSteps && size == steps_->capacity() && (*this)[size / 2].at < first) forget_below(first);
+  if (count >= kFewSteps && count == steps_->capacity() && (*this)[count / 2].at < first) forget_below(first);
+  if (!steps_) steps_ = std::make_unique<Steps>();  // forget_below() frees an empty list
   steps_->push_back(number(newest));
 }
 

@@ -45,3 +45,14 @@ TEST_CASE("a key that is changed all the time keeps no more than is asked for, b
   history.forget_below(Revision(10'001));
   CHECK(history.empty());
 }
+
+// A member crashed on this change if the key's list was exactly full and the compaction had not trimmed it yet.
+TEST_CASE("a key can change after a compaction of all its changes") {
+  for (std::uint64_t changes = 1; changes <= 70; ++changes) {
+    KeyHistory history;
+    for (std::uint64_t revision = 1; revision <= changes; ++revision)
+      history.add({Revision(revision), revision > 1}, Revision(1));
+    history.add({Revision(200), true}, Revision(100));
+    CHECK(history.first_after(Revision(100)) == Step{Revision(200), true});
+  }
+}
