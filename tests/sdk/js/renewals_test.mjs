@@ -148,8 +148,9 @@ describe("verdicts", { timeout: 4 * LIMIT_MS }, () => {
 
   it("a downgrade reports a loss during the call", async (test) => {
     let finish;
-    const { client, renewal, received } =
-      await start(test, { "locks/downgrade": () => new Promise((resolve) => { finish = resolve; }) });
+    // Advancing the clock makes the client repeat the request, so all attempts get the same response.
+    const response = new Promise((resolve) => { finish = resolve; });
+    const { client, renewal, received } = await start(test, { "locks/downgrade": () => response });
     const lock = await client.lock("a", OPTIONS);
     const downgrade = lock.downgrade();
     await received("locks/downgrade", 1);
