@@ -80,7 +80,8 @@ void Driver::apply_slice() {
   const Instant slice_begun = ports_.loop.recent();
   std::size_t applied = 0;
   bool announced = false;
-  for (; applied < kApplySlice && may_apply_next(); ++applied) {
+  for (const std::size_t most = ports_.loop.slice(kApplySlice); applied < most && may_apply_next();
+       ++applied) {
     announced = announce_long_work();
     if (announced) break;
     raft::Entry entry = std::move(committed_.front());

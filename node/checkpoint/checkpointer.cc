@@ -183,7 +183,8 @@ void Checkpointer::begin() {
 
 void Checkpointer::walk_slice() {
   const std::size_t most = is_cleaning_ ? std::min(kCleanupRows, options_.config_rows) : options_.config_rows;
-  std::vector<RowChange> rows = machine_.take_config_rows(std::min(kRowsPerSlice, most - walked_));
+  std::vector<RowChange> rows =
+      machine_.take_config_rows(std::min(loop_.slice(kRowsPerSlice), most - walked_));
   walked_ += rows.size();
   for (const RowChange& row : rows) {
     walked_bytes_ += stored_bytes(row);
@@ -216,7 +217,7 @@ void Checkpointer::go_on() {
 }
 
 void Checkpointer::take_slice() {
-  std::vector<RowChange> rows = machine_.take_rows(kRowsPerSlice);
+  std::vector<RowChange> rows = machine_.take_rows(loop_.slice(kRowsPerSlice));
   std::vector<HistoryPack> history;
   for (state::HistoryPack& pack : machine_.take_history(kPacksPerSlice)) {
     auto encode = [changes = std::move(pack.changes), ends = std::move(pack.range_ends)] {

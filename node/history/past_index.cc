@@ -76,7 +76,7 @@ void PastIndex::load(Revision from) {
 }
 
 void PastIndex::add(std::vector<config::PastChange> changes, std::size_t next, Revision from) {
-  const std::size_t end = std::min(changes.size(), next + kChangesPerTurn);
+  const std::size_t end = std::min(changes.size(), next + loop_.slice(kChangesPerTurn));
   for (; next < end; ++next) machine_.load_change(changes[next]);
   if (next < changes.size()) {
     return loop_.post(
@@ -154,7 +154,7 @@ void PastIndex::trim_now() {
 }
 
 void PastIndex::trim() {
-  trimming_ = machine_.trim_changes(kLooksPerTurn);
+  trimming_ = machine_.trim_changes(loop_.slice(kLooksPerTurn));
   if (trimming_) loop_.post(lifetime_.guard([this] { trim(); }));
 }
 

@@ -1,7 +1,6 @@
 #include "node/history/past_readings.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/seeded_bug.h"
@@ -60,7 +59,7 @@ void RangeReading::find() {
   const std::size_t most =
       std::min(at_a_time(page_.keys.size(), bytes_, room), wanted_.most - page_.keys.size()) + 1;
   keys_.clear();
-  next_ = world_.machine.config().find_at(rest_, wanted_.at, kLooksPerTurn, most, keys_);
+  next_ = world_.machine.config().find_at(rest_, wanted_.at, world_.loop.slice(kLooksPerTurn), most, keys_);
   std::vector<PastChange> changes;
   for (const PastKey& key : keys_) {
     if (!key.value) changes.push_back({key.key, key.replaced_at});
@@ -129,7 +128,8 @@ std::optional<std::uint64_t> RangeReading::count_back() const {
 
 void RangeReading::count_all(config::KeyRange rest) {
   if (is_void()) return start();
-  auto next = world_.machine.config().count_at(rest, wanted_.at, kLooksPerTurn, page_.count);
+  auto next =
+      world_.machine.config().count_at(rest, wanted_.at, world_.loop.slice(kLooksPerTurn), page_.count);
   if (!next) return finish(std::move(page_));
   rest.begin = *std::move(next);
   post([this, rest = std::move(rest)]() mutable { count_all(std::move(rest)); });
@@ -145,6 +145,7 @@ void ChangesReading::start() {
   folder_.reset();
   found_.clear();
   oldest_kept_ = {};
+  newest_ = world_.machine.revision();
   page_ = {};
   bytes_ = asked_ = 0;
   world_.index.when_loaded(Revision(), guard([this] { find(); }));
@@ -152,15 +153,15 @@ void ChangesReading::start() {
 
 void ChangesReading::find() {
   if (is_exchanged()) return start();
-  constexpr Revision kAll(std::numeric_limits<std::uint64_t>::max());
   const bool goes_on = wanted_.before && !wanted_.after.empty();
-  const Revision end = goes_on ? wanted_.before.next() : wanted_.before ? wanted_.before : kAll;
+  Revision end = newest_.next();
+  if (wanted_.before) end = std::min(end, goes_on ? wanted_.before.next() : wanted_.before);
   // Of a key, one change may have been on the last page.
   const Revision first = std::max(world_.machine.first_watchable(), wanted_.first);
-  auto next = wanted_.folding
-                  ? find_folded()
-                  : world_.machine.config().find_changes(rest_, std::max(first, oldest_kept_), end,
-                                                         kLooksPerTurn, wanted_.most + 1 + goes_on, found_);
+  auto next = wanted_.folding ? find_folded()
+                              : world_.machine.config().find_changes(rest_, std::max(first, oldest_kept_),
+                                                                     end, world_.loop.slice(kLooksPerTurn),
+                                                                     wanted_.most + 1 + goes_on, found_);
   if (!next && next_range_ < wanted_.further_ranges.size()) {
     rest_ = wanted_.further_ranges[next_range_++];
     next = rest_.begin;
@@ -188,7 +189,8 @@ std::optional<std::string> ChangesReading::find_folded() {
                     *wanted_.folding);
   // A key can add up to kBusyChanges changes.
   return machine.config().visit_rows(
-      rest_, kLooksPerTurn / 4, [this](const config::Row& row) { folder_->add(row, oldest_kept_, found_); });
+      rest_, world_.loop.slice(kLooksPerTurn / 4),
+      [this](const config::Row& row) { folder_->add(row, oldest_kept_, found_); });
 }
 
 /// One more than is wanted, to know whether there are more.

@@ -102,6 +102,7 @@ class ChangesReading final : public PastReading {
   std::optional<ChangeFolder> folder_;
   std::vector<config::PastChange> found_;  // then in the order of the answer
   Revision oldest_kept_;                   // an older change does not fit into the page
+  Revision newest_;                        // later changes would be missed for the keys already visited
   std::size_t asked_ = 0;                  // for so many of them
   ChangesPage page_;
   std::size_t bytes_ = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <utility>
 
 #include "base/callback.h"
@@ -26,6 +27,9 @@ class Loop : public Executor {
   virtual void at_end_of_turn(Callback<void()> task) { post(std::move(task)); }
   /// Calls Node::on_alarm() at `when` or soon after; a new alarm replaces the last one.
   virtual void set_alarm(Instant when) = 0;
+  /// How many items a long task handles before it lets others run. The simulator lowers the number, so that
+  /// its few keys also take several turns.
+  virtual std::size_t slice(std::size_t usual) const { return usual; }
 };
 
 }  // namespace holdfast::node

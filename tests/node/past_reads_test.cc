@@ -217,6 +217,20 @@ TEST_CASE_METHOD(Past, "past changes come newest first, with what they replaced"
   CHECK(some.more);
 }
 
+// The list contained the later of the two writes, but not the earlier one.
+TEST_CASE_METHOD(Past, "writes during a long search leave no gap in the past changes") {
+  for (int i = 0; i < 5000; ++i) put("k" + std::to_string(i), "old");
+  const Revision newest = machine.revision();
+  ChangesPage page;
+  const auto reading = past.read(PastChanges{{"k", ""}, {}, 3, 1000},
+                                 [&page](Result<ChangesPage> read) { page = *std::move(read); });
+  put("k0", "already visited");
+  put("k999", "not yet visited");
+  finish();
+  REQUIRE(page.changes.size() == 3);
+  for (std::size_t i = 0; i < 3; ++i) CHECK(page.changes[i].revision().value() == newest.value() - i);
+}
+
 TEST_CASE_METHOD(Past, "the pages of a folded list count every change of the period once") {
   const Revision before_period = put("busy", "0");
   put("setting", "1");

@@ -22,6 +22,12 @@ namespace holdfast::sim {
 class Service;
 
 /// A member: a disk, and while it is up, a process with the real node in it.
+/// How a member's event loop divides its work.
+struct Turns {
+  Duration length{};  ///< How long a posted task waits. Messages and disk results arrive meanwhile.
+  std::size_t most_items = SIZE_MAX;  ///< See node::Loop::slice().
+};
+
 class Member {
  public:
   /// Sees what the process does.
@@ -44,6 +50,9 @@ class Member {
          Random random, node::Options options, std::optional<raft::Membership> founders, DiskOptions disk,
          bool lax_links, Observer observer);
   ~Member();
+
+  /// Requires: the process has not started.
+  void set_turns(Turns turns) { turns_ = turns; }
 
   /// From 1 on, in the order in which members came.
   std::uint64_t number() const { return number_; }
@@ -189,6 +198,7 @@ class Member {
   std::shared_ptr<const Backup> backup_;      // owners: the other founders and the world too
   std::optional<raft::Membership> identity_;  // who took part when its disk was new
   const bool lax_links_;
+  Turns turns_;
   std::uint64_t disk_number_ = 1;
   std::uint64_t exchanges_ = 0;
   std::multimap<std::string, StoredLog> lost_;  // by data id

@@ -76,16 +76,20 @@ class Member::Process final : public node::Loop,
   // node::Loop
   Instant now() const override { return member_.clock_.now(); }
   void post(Callback<void()> task) override {
-    member_.schedule_.after(Duration(0), guarded(std::move(task)));
+    member_.schedule_.after(member_.turns_.length, guarded(std::move(task)));
   }
+  std::size_t slice(std::size_t usual) const override { return std::min(usual, member_.turns_.most_items); }
   void set_alarm(Instant when) override {
     alarm_ = when;
-    member_.schedule_.at(member_.clock_.when(std::max(when, Instant())), lifetime_.guard([this, when] {
-      if (alarm_ != when) return;  // another one replaced it
-      alarm_ = kNever;
-      alarm_missed_ = paused;
-      if (!paused) run([this] { node_.on_alarm(); });
-    }));
+    // An alarm that is already due must not overtake the posted tasks.
+    const Instant next_turn = member_.schedule_.now() + member_.turns_.length;
+    member_.schedule_.at(std::max(member_.clock_.when(std::max(when, Instant())), next_turn),
+                         lifetime_.guard([this, when] {
+                           if (alarm_ != when) return;  // another one replaced it
+                           alarm_ = kNever;
+                           alarm_missed_ = paused;
+                           if (!paused) run([this] { node_.on_alarm(); });
+                         }));
   }
 
   // node::LogStore

@@ -101,6 +101,7 @@ void World::make_member(const raft::Member& each, std::optional<raft::Membership
   members_.push_back(std::make_unique<Member>(
       members_.size() + 1, schedule_, Clock(schedule_, draw_drift()), network_, verdict_, random_.fork(),
       options, std::move(founders), options_.disk, options_.lax_links, std::move(observer)));
+  members_.back()->set_turns(options_.turns);
 }
 
 /// Over a connection that both would have.

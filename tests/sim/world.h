@@ -56,6 +56,7 @@ struct WorldOptions {
   node::Options node;  ///< checkpoints, history, log entries kept
   NetworkOptions network;
   DiskOptions disk;
+  Turns turns;
   bool large_values = false;                              ///< which fill queues and pages
   int drift_permille = 0;                                 ///< of each clock from the world's, at most
   std::uint64_t session_window = limits::kSessionWindow;  ///< writes that a client has open at a time

@@ -313,6 +313,8 @@ WorldOptions draw_options(std::uint64_t seed) {
   if (random.chance(8)) options.faults.lost_files = 8;
   if (random.chance(30))
     options.node.bounds.registry_pause_per_watcher = milliseconds(random.between(25, 200));
+  if (random.chance(25))
+    options.turns = {std::chrono::microseconds(random.between(20, 300)), random.between(1, 4)};
   return options;
 }
 
