@@ -67,10 +67,11 @@ bool send_entries(Replica& replica, MemberId to, Progress& progress) {
 }
 
 /// A commit is worth a message of its own only to a follower that has nothing under way: otherwise the next
-/// entries bring it along, or the answer that is coming asks again.
+/// entries bring it along, or the answer that is coming asks again. A follower can only learn of the commit
+/// of entries that were sent to it.
 bool owes_commit(const Replica& replica, const Progress& progress) {
   return progress.pace() == Pace::kReplicate && progress.in_flight() == 0 &&
-         progress.told_commit < replica.commit;
+         progress.told_commit < std::min(replica.commit, progress.next().previous());
 }
 
 void send_heartbeat(Replica& replica, MemberId to, Progress& progress) {
