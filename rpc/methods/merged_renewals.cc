@@ -68,12 +68,17 @@ void MergedKeepAlive::start(node::Node& node, Gate& gate, Duration within, Pendi
     if (!is_allowed) std::ranges::fill(own, LeaseId());
     outcomes.push_back({is_allowed, caller ? caller->proven : UserId()});
   }
-  auto done = [this, &node, outcomes = std::move(outcomes), pending = std::move(pending)](auto kept) mutable {
+  auto done = [this, &node, &gate, checked_at = gate.table().revision(), outcomes = std::move(outcomes),
+               pending = std::move(pending)](auto kept) mutable {
     if (!pending.is_wanted()) return;
     if (!kept) return pending.end(fail(std::move(kept.error())));
-    std::span<const node::KeptAlive> results(*kept);
-    for (std::size_t i = 0; i < parts.size(); results = results.subspan(parts[i++].leases)) {
-      if (std::ranges::any_of(results.first(parts[i].leases), &node::KeptAlive::is_undecided))
+    // A new leader may have applied its first users only while the renewals waited.
+    const bool needs_second_check = gate.table().revision() != checked_at;
+    for (std::size_t i = 0, first = 0; i < parts.size(); first += parts[i++].leases) {
+      const auto results = std::span(*kept).subspan(first, parts[i].leases);
+      const auto own = std::span(all.leases).subspan(first, parts[i].leases);
+      if (std::ranges::any_of(results, &node::KeptAlive::is_undecided) ||
+          (needs_second_check && !may_renew(node, gate, parts[i].caller, own)))
         outcomes[i].is_decided = false;
     }
     pending.end(Answer(

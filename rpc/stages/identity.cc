@@ -87,14 +87,16 @@ Result<void> IdentityStage::reauthorize(Gate& gate, const CallOptions& options, 
 
 /// The missing entries can add the caller's user, revoke its token, or enable the feature level from which
 /// commands name their author. With that level and no users, an anonymous caller may proceed, because its
-/// command is authorized when it is applied.
+/// command is authorized when it is applied. A membership change is not a command, but Raft accepts one only
+/// when all earlier entries are committed, so it is enough that the committed entries are applied.
 Result<void> check_leader_can_authorize(const node::Node& node, const CallOptions& options) {
   if (!options.caller || node.is_serving_leader() || HOLDFAST_SEEDED_BUG(new_leader_judges_by_stale_rights))
     return {};
   const Caller& caller = *options.caller;
   const state::Machine& machine = node.machine();
   const bool is_anonymous = caller.token_hash.empty() && caller.user.empty() && caller.names.empty();
-  if (is_anonymous && machine.auth().revision() == 0 && machine.feature_level() >= state::level::kUsers)
+  if (is_anonymous && machine.auth().revision() == 0 && machine.feature_level() >= state::level::kUsers &&
+      machine.applied() >= node.status().commit)
     return {};
   return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
 }
