@@ -108,7 +108,7 @@ void Faults::cause_one() {
 
 /// The damaged disk may be away when the time has passed (seed 20270410275).
 void Faults::end_damage_later(Member& member) {
-  schedule_.after(std::chrono::seconds(4), [this, &member] {
+  schedule_.after(kDamageTime, [this, &member] {
     member.disk().set_checkpoint_damage(Damage::kNone);
     if (member.disk_is_away()) end_damage_later(member);
   });

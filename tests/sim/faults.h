@@ -46,6 +46,8 @@ struct FaultOptions {
 class Faults {
  public:
   using Members = std::vector<std::unique_ptr<Member>>;
+  /// How long a checkpoint stays damaged unless it is repaired.
+  static constexpr Duration kDamageTime = std::chrono::seconds(4);
 
   Faults(Schedule& schedule, Network& network, Verdict& verdict, const Oracle& oracle, const Members& members,
          Random random, FaultOptions options);

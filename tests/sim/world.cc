@@ -281,6 +281,7 @@ void World::heal() {
   static constexpr auto has_no_repair = [](Member& member) {
     return member.disk().is_checkpoint_unwritable() && member.logged_membership().voters.size() == 1;
   };
+  verdict_.trace("heal", "");
   faults_.end();
   network_.calm();
   for (auto& member : members_) {
@@ -328,7 +329,15 @@ bool World::accept_older_copies() {
 
 bool World::makes_progress() {
   const Index before = oracle_.committed();
-  return run_until(options_.election_timeout * 20, [&] { return oracle_.committed() > before; });
+  const auto has_committed = [&] { return oracle_.committed() > before; };
+  // No follower can catch up while all members with the committed entries have a damaged checkpoint.
+  const auto can_send_snapshot = [&](const auto& member) {
+    return member->disk().checkpoint_damage() == Damage::kNone && member->up() &&
+           member->node()->status().last >= before;
+  };
+  run_until(Faults::kDamageTime,
+            [&] { return has_committed() || std::ranges::any_of(members_, can_send_snapshot); });
+  return run_until(options_.election_timeout * 20, has_committed);
 }
 
 void World::come_to_rest() {
