@@ -37,6 +37,8 @@ void LastKnownChecker::begin_with(const state::Machine& machine) {
 
 void LastKnownChecker::check(const state::Command& command, const state::Applied& applied,
                              const state::Machine& machine) {
+  // Below this level, the maintenance flag of a lost instance changes without an event.
+  if (machine.feature_level() < state::level::kRouting) return begin_with(machine);
   const auto* const request = std::get_if<state::RegisterInstance>(&command.operation);
   const auto* const expiry = std::get_if<state::ExpireChecks>(&command.operation);
   const bool changes_registry = !applied.events.instances.empty();
