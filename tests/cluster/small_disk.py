@@ -40,7 +40,9 @@ def fill(data, checkpoint_bytes, free_bytes):
     # The size of a truncated file is zero before the kernel has freed its blocks.
     eventually(lambda: (data / "state.db").stat().st_size > checkpoint_bytes and (data / "state.db-wal").stat().st_blocks == 0,
                "the member has written its checkpoint and freed the write-ahead log")
-    (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - free_bytes))
+    with (data / "filler").open("wb", buffering=0) as filler:
+        # The member can take some of the measured space first. An unbuffered write then stops at the end of the disk.
+        filler.write(bytes(shutil.disk_usage(data).free - free_bytes))
 
 
 def unmount(directory):
