@@ -67,8 +67,8 @@ bool send_entries(Replica& replica, MemberId to, Progress& progress) {
 }
 
 /// A commit is worth a message of its own only to a follower that has nothing under way: otherwise the next
-/// entries bring it along, or the answer that is coming asks again. A follower can only learn of the commit
-/// of entries that were sent to it.
+/// entries bring it along, or the answer that is coming asks again. Only the commit of entries that were
+/// already sent is news.
 bool owes_commit(const Replica& replica, const Progress& progress) {
   return progress.pace() == Pace::kReplicate && progress.in_flight() == 0 &&
          progress.told_commit < std::min(replica.commit, progress.next().previous());

@@ -27,8 +27,8 @@ class Loop : public Executor {
   virtual void at_end_of_turn(Callback<void()> task) { post(std::move(task)); }
   /// Calls Node::on_alarm() at `when` or soon after; a new alarm replaces the last one.
   virtual void set_alarm(Instant when) = 0;
-  /// How many items a long task handles before it lets others run. The simulator lowers the number, so that
-  /// its few keys also take several turns.
+  /// How many items a long task handles per turn. The simulator lowers the number, so that a task with few
+  /// keys also takes several turns.
   virtual std::size_t slice(std::size_t usual) const { return usual; }
 };
 

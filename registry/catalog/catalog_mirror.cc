@@ -135,7 +135,7 @@ void CatalogEditor::follow_registry() {
       }
       if (is_removal) raise_index(Topic::kService, lower_case(service));
     }
-    // mirror() settles before it lists an instance again, so the catalog's own changes need this too.
+    // mirror() settles before relisting an instance, so the catalog's own changes need this too.
     settle(service);
     if (is_removal && registry_.spellings(service).empty()) {
       table_.rows().indexes.erase(topic_key(Topic::kService, lower_case(service)));

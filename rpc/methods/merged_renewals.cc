@@ -72,7 +72,7 @@ void MergedKeepAlive::start(node::Node& node, Gate& gate, Duration within, Pendi
                pending = std::move(pending)](auto kept) mutable {
     if (!pending.is_wanted()) return;
     if (!kept) return pending.end(fail(std::move(kept.error())));
-    // A new leader may have applied its first users only while the renewals waited.
+    // A new leader may have applied the first users only while the renewals waited.
     const bool needs_second_check = gate.table().revision() != checked_at;
     for (std::size_t i = 0, first = 0; i < parts.size(); first += parts[i++].leases) {
       const auto results = std::span(*kept).subspan(first, parts[i].leases);

@@ -87,8 +87,8 @@ Result<void> IdentityStage::reauthorize(Gate& gate, const CallOptions& options, 
 
 /// The missing entries can add the caller's user, revoke its token, or enable the feature level from which
 /// commands name their author. With that level and no users, an anonymous caller may proceed, because its
-/// command is authorized when it is applied. A membership change is not a command, but Raft accepts one only
-/// when all earlier entries are committed, so it is enough that the committed entries are applied.
+/// command is authorized when it is applied. A membership change is not a command, but Raft requires all
+/// earlier entries to be committed first. Applying the committed entries therefore covers that case.
 Result<void> check_leader_can_authorize(const node::Node& node, const CallOptions& options) {
   if (!options.caller || node.is_serving_leader() || HOLDFAST_SEEDED_BUG(new_leader_judges_by_stale_rights))
     return {};

@@ -46,8 +46,7 @@ TEST_CASE("a key that is changed all the time keeps no more than is asked for, b
   CHECK(history.empty());
 }
 
-// A member crashed on this change if the key's list was exactly full and the compaction had not trimmed it
-// yet.
+// A member crashed on this change if the key's list was exactly full and not yet trimmed.
 TEST_CASE("a key can change after a compaction of all its changes") {
   for (std::uint64_t changes = 1; changes <= 70; ++changes) {
     KeyHistory history;

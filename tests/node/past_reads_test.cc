@@ -217,7 +217,7 @@ TEST_CASE_METHOD(Past, "past changes come newest first, with what they replaced"
   CHECK(some.more);
 }
 
-// The list contained the later of the two writes, but not the earlier one.
+// The list contained the second write, but not the first.
 TEST_CASE_METHOD(Past, "writes during a long search leave no gap in the past changes") {
   for (int i = 0; i < 5000; ++i) put("k" + std::to_string(i), "old");
   const Revision newest = machine.revision();

@@ -144,7 +144,7 @@ def recover_from_full_disk(cluster: Deployment, load: Workload) -> None:
     cluster.operate("del", "batch/cache/", "--prefix")
     cluster.operate("compact")
     eventually(has_recovered, "every member is healthy, has removed the compacted history and accepts a write", RECOVERY_LIMIT)
-    # The forecast uses the leader's last measurement of its disk, which can be older than the removal.
+    # The forecast uses the leader's last measurement of free space, which can be older than the removal.
     large = settings_file(cluster, "batch/", random_values(load, "batch/cache/", 70, 100_000))
     eventually(lambda: cluster.attempt("import", large, "--prefix", "batch/", "--dry-run").status == 0, "a large import would fit", LIMIT)
     backup(cluster, load)

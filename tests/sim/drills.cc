@@ -109,7 +109,7 @@ void World::fail_repairs(Member& member) {
   disk.set_checkpoint_damage(Damage::kHistory);
   if (!run_until(std::chrono::seconds(10), [&] { return disk.received_bytes() > 100; }))
     verdict_.fail(Invariant::kProgress, "a damaged member receives no snapshot" + standing());
-  // A leader that keeps few entries may have dropped one that was lost on its way to the member.
+  // A leader with a short log may have dropped an entry that never reached the member.
   const Member* const leader = leader_of(members_);
   const raft::Status status = member.node()->status();
   const bool needs_snapshot = leader != nullptr && leader->disk().durable().base > status.last;

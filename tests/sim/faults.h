@@ -46,7 +46,7 @@ struct FaultOptions {
 class Faults {
  public:
   using Members = std::vector<std::unique_ptr<Member>>;
-  /// How long a checkpoint stays damaged unless it is repaired.
+  /// How long a checkpoint stays damaged without a repair.
   static constexpr Duration kDamageTime = std::chrono::seconds(4);
 
   Faults(Schedule& schedule, Network& network, Verdict& verdict, const Oracle& oracle, const Members& members,

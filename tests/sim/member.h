@@ -22,7 +22,7 @@ namespace holdfast::sim {
 class Service;
 
 /// A member: a disk, and while it is up, a process with the real node in it.
-/// How a member's event loop divides its work.
+/// How a member's event loop divides long tasks.
 struct Turns {
   Duration length{};  ///< How long a posted task waits. Messages and disk results arrive meanwhile.
   std::size_t most_items = SIZE_MAX;  ///< See node::Loop::slice().

@@ -85,7 +85,7 @@ class Member::Process final : public node::Loop,
     const Instant next_turn = member_.schedule_.now() + member_.turns_.length;
     member_.schedule_.at(std::max(member_.clock_.when(std::max(when, Instant())), next_turn),
                          lifetime_.guard([this, when] {
-                           if (alarm_ != when) return;  // another one replaced it
+                           if (alarm_ != when) return;  // a newer alarm was set
                            alarm_ = kNever;
                            alarm_missed_ = paused;
                            if (!paused) run([this] { node_.on_alarm(); });
