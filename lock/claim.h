@@ -97,7 +97,7 @@ struct Waiter {
 /// Saturates: a wait of a million years is "as long as it takes", not a moment in the past.
 inline ClusterTime later(ClusterTime now, milliseconds wait) {
   if (wait <= milliseconds::zero()) return now;
-  return wait > ClusterTime::max() - now ? ClusterTime::max() : now + wait;
+  return now > ClusterTime::max() - wait ? ClusterTime::max() : now + wait;
 }
 
 /// How long a claim has held or waited, for people. A new leader counts cluster time on from the last
