@@ -143,8 +143,12 @@ void load_locks(lock::LockTable& locks, std::size_t table, RowReader& read) {
     return locks.runs().load(key, read_run(read));
   }
   const std::uint64_t number = read.number();
-  if (table == kLockHoldersTable) return locks.load_holder(lock, read_holder(read, Token(number)));
-  locks.load_waiter(lock, read_waiter(read, number));
+  const auto checked = [&](auto claim) {
+    if (locks.claim_of(lock, claim.lease) != nullptr) read.fail_with("a lease has two claims on one lock");
+    return claim;
+  };
+  if (table == kLockHoldersTable) return locks.load_holder(lock, checked(read_holder(read, Token(number))));
+  locks.load_waiter(lock, checked(read_waiter(read, number)));
 }
 
 void load_catalog(Tables& tables, std::size_t table, RowReader& read) {
