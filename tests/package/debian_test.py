@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster, eventually
-from release_files import DIST, released
+from release_files import DIST, released, use_command
 from released_image import unpack_image
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
@@ -106,11 +106,11 @@ class StaticCommand(unittest.TestCase):
         with Cluster(members=1, options=("--certs", root / "certs/n1")) as cluster:
             endpoint = f"n1.example:{cluster.client_ports['n1']}"
             (root / "client.toml").write_text(f'endpoints = "{endpoint}"\ncerts = "/certs/app"\n')
-            holdfast("--config", "/client.toml", "put", "color", "blue")
+            run("chmod", "-R", "go+rX", root)
+            use_command(["env", "-i", shutil.which("chroot"), "--userspec=12345:0", str(root)], "/holdfast", "--config", "/client.toml")
             self.assertEqual(holdfast("--endpoints", endpoint, "--tls=required", "get", "color", variables=["SSL_CERT_FILE=/certs/app/ca.pem"]), "blue\n")
             holdfast("--config", "/client.toml", "snapshot", "save", "/backup")
             holdfast("snapshot", "show", "/backup")
-            self.assertIn("holdfast", holdfast("--config", "/client.toml", "lock", "deploy", "--", "/holdfast", "version"))
 
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can boot another system")
@@ -128,6 +128,7 @@ class EmptyRoot(unittest.TestCase):
         """What the packages depend on is fetched first: the system has no network but loopback."""
         shutil.copytree(PACKAGES, self.root / "packages")
         shutil.copytree(TREE / "tests/package/user", self.root / "user")
+        run("chmod", "-R", "go+rX", self.root / "user")
         for name in ("hosts", "resolv.conf"):
             shutil.copy(f"/etc/{name}", self.root / "etc")
         nspawn = ("systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--console=pipe", "--directory", self.root)
@@ -144,6 +145,9 @@ class EmptyRoot(unittest.TestCase):
     def sh(self, script):
         return run("nsenter", "--target", self.init, "--mount", "--uts", "--ipc", "--net", "--pid", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-exc", script)
 
+    def sh_as_user(self, script):
+        return self.sh(f"setpriv --reuid=nobody --regid=nogroup --clear-groups bash -exc {shlex.quote(script)}")
+
     def test_the_packages_from_their_installation_to_their_removal(self):
         self.boot()
         self.sh("apt-get install -y /packages/holdfast*.deb; test -z \"$(ls /var/lib/holdfast)\"; systemctl enable --now holdfastd; systemctl reload holdfastd")
@@ -159,7 +163,7 @@ class EmptyRoot(unittest.TestCase):
         self.sh("apt-get install -y /packages/lib*.deb python3 g++ cmake make")
         self.sh("""python3 -c 'import urllib.request; urllib.request.urlopen("http://127.0.0.1:2379/ui/console.js")'""")
         self.take_the_tour()
-        self.assertEqual(self.sh("(cmake -S /user -B /built && make -C /built) >&2; /built/user; holdfast get user/held"), "deploy\n")
+        self.assertEqual(self.sh_as_user("(cmake -S /user -B /tmp/built && make -C /tmp/built) >&2; /tmp/built/user"), "deploy\n")
         for archive in sorted(TREE.glob("tests/formats/*/killed.tar.xz")):
             self.upgrade_over(archive)
 
@@ -191,10 +195,10 @@ class EmptyRoot(unittest.TestCase):
         readme = (TREE / "README.md").read_text().replace("\\\n", "")
         for line in re.findall(r"^    (holdfast .*?)(?: +# .*)?$", readme, re.M):
             if line.endswith("&"):
-                self.sh(f"exec >/dev/null 2>&1; {line}")
+                self.sh_as_user(f"exec >/dev/null 2>&1; {line}")
                 eventually(lambda: "web-1" in self.sh("holdfast resolve web --healthy"), "the service passes")
             else:
-                shown += self.sh(f"{line} | head -n 1" if " watch " in line else line)
+                shown += self.sh_as_user(f"{line} | head -n 1" if " watch " in line else line)
         self.assertRegex(shown, r"(?s)\nblue\nput app/color = blue.*127.0.0.1:8081.*token \d+.*instance_passing")
         self.sh("kill $(pgrep -x holdfast)")
 

@@ -21,8 +21,7 @@ class Fetch(unittest.TestCase):
             subprocess.run(["cmake", "--build", build, "--parallel", str(len(os.sched_getaffinity(0)))], check=True)
             print(f"processor time: {sum(os.times()[2:4]) - sum(before[2:4]):.0f} s")
             self.assertNotRegex((build / "CMakeCache.txt").read_text(), "(?i)sqlite|spdlog|protobuf|nghttp2|cli11|catch2|mimalloc|nlohmann|simdjson|toml|holdfast_console")
-            subprocess.run([build / "user"], env=cluster.environment(), check=True)
-            self.assertEqual(cluster.ok("get", "user/held")["entries"][0]["value"], "deploy")
+            self.assertEqual(subprocess.check_output([build / "user"], env=cluster.environment()), b"deploy\n")
 
 
 if __name__ == "__main__":

@@ -1,8 +1,9 @@
 """The output of scripts/release, which the test "package: build the release" creates for the other tests."""
+import contextlib
 import pathlib
 import subprocess
 
-from cluster import BIN
+from cluster import BIN, Running
 
 DIST = BIN.parent / "tests/package/dist"
 
@@ -23,3 +24,16 @@ def install_tarball(root: pathlib.Path) -> pathlib.Path:
     for name in ("holdfast", "holdfastd"):
         (root / "usr/bin" / name).symlink_to("/" / top.relative_to(root) / "bin" / name)
     return top
+
+
+def use_command(enter: list[str], *holdfast: str) -> None:
+    """Watches a key, registers a service and takes a lock. `enter` runs a program in the root that contains the command."""
+    def output(*words: str) -> str:
+        return subprocess.check_output([*enter, *holdfast, *words], stdin=subprocess.DEVNULL, text=True, timeout=600)
+
+    with contextlib.closing(Running([*enter, *holdfast, "-o", "json", "watch", "color", "--from-revision", "1"], None)) as watch:
+        output("put", "color", "blue")
+        assert watch.json()["value"] == "blue"
+    found = output("register", "pay", "--id", "pay-1", "--address", "127.0.0.1:8081", "--",
+                   *holdfast, "lock", "deploy", "--", *holdfast, "resolve", "pay")
+    assert "127.0.0.1:8081" in found, found

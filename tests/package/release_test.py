@@ -9,8 +9,8 @@ import shutil
 import ssl
 import subprocess
 import sys
-import tarfile
 import tempfile
+import textwrap
 import threading
 import unittest
 import urllib.request
@@ -19,7 +19,7 @@ import zipfile
 from cluster import BIN, Cluster, Running, eventually, free_ports
 from name_server import NameServer
 from programs import CHART, program
-from release_files import DIST, install_tarball, released
+from release_files import DIST, install_tarball, released, use_command
 from released_image import TREE, unpack_image
 
 WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-release-test."))
@@ -134,8 +134,7 @@ class EmptyRoot(unittest.TestCase):
     def assert_cluster_works(self, ca_bundle: str) -> None:
         endpoint, member = self.start_cluster(ca_bundle)
         client = ("--endpoints", endpoint, "--tls=required", "--timeout", "60s")
-        self.holdfast(*client, "put", "color", "blue")
-        self.assertEqual(self.holdfast(*client, "lock", "deploy", "--", "holdfast", *client, "get", "color"), "blue\n")
+        use_command(self.inside(), "holdfast", *client)
         self.holdfast(*client, "snapshot", "save", "/tmp/backup")
         self.holdfast("snapshot", "show", "/tmp/backup")
         self.assert_checks_run(endpoint)
@@ -289,66 +288,93 @@ class Chart(unittest.TestCase):
 
 
 class Sdks(unittest.TestCase):
-    """Each SDK is installed in a new project, as docs/start/installing.md describes, and writes a key."""
+    """An ordinary user installs each SDK in a new project, as docs/start/installing.md describes.
 
-    @classmethod
-    def setUpClass(cls) -> None:
-        cls.cluster = cls.enterClassContext(Cluster(members=1))
+    Each program registers a service, writes a key under a lock, and prints the resolved port and the watched value.
+    """
 
     def setUp(self) -> None:
-        self.project = pathlib.Path(tempfile.mkdtemp(dir=WORK))
+        self.cluster = self.enterContext(Cluster(members=1))
+        self.project = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="holdfast-project.")))
+        self.project.chmod(0o777)
+
+    def download(self, pattern: str) -> pathlib.Path:
+        return pathlib.Path(shutil.copy(released(pattern), self.project))
 
     def run_in_project(self, *words: Word, **variables: str) -> str:
-        return run(*words, cwd=self.project, HOLDFAST_ENDPOINTS=self.cluster.endpoints, HOLDFAST_TIMEOUT="60s", **variables)
+        user = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups") if os.geteuid() == 0 else ()
+        return run(*user, "env", "-i", f"PATH={os.environ['PATH']}", f"HOME={self.project}", f"HOLDFAST_ENDPOINTS={self.cluster.endpoints}",
+                   "HOLDFAST_TIMEOUT=60s", *(f"{name}={value}" for name, value in variables.items()), *words, cwd=self.project)
 
-    def assert_works(self, key: str, license_text: bytes) -> None:
-        self.assertEqual(self.cluster.ok("get", key)["entries"][0]["value"], "works")
+    def assert_works(self, output: str, license_text: bytes) -> None:
+        self.assertEqual(output, "8081 blue\n")
         self.assertEqual(license_text, (TREE / "LICENSE").read_bytes())
 
     def test_python(self) -> None:
         self.run_in_project(sys.executable, "-m", "pip", "--isolated", "install", "--no-index", "--no-deps", "--no-compile",
-                            "--target", ".", released("*.whl"))
-        self.run_in_project(sys.executable, "-c", "import holdfast\nwith holdfast.Client() as client: client.put('python', 'works')")
-        self.assert_works("python", next(self.project.glob("*.dist-info/**/LICENSE")).read_bytes())
+                            "--target", ".", self.download("*.whl"))
+        output = self.run_in_project(sys.executable, "-c", textwrap.dedent("""
+            import holdfast
+            with holdfast.Client() as client, client.watch("color") as watch:
+                with client.register("web", id="web-1", address="127.0.0.1", port=8081), client.lock("deploy") as lock:
+                    lock.transact([holdfast.Put("color", "blue")])
+                    print(client.resolver("web").pick().port, watch.next().changes[0].entry.text)"""))
+        self.assert_works(output, next(self.project.glob("*.dist-info/**/LICENSE")).read_bytes())
 
     def test_npm(self) -> None:
-        (self.project / "package.json").write_text("{}")
-        self.run_in_project("npm", "install", "--offline", "--no-audit", "--no-update-notifier", released("holdfast-[0-9]*.tgz"))
-        self.run_in_project("node", "--input-type=module", "--eval", """
+        self.run_in_project("sh", "-c", "echo {} >package.json")
+        self.run_in_project("npm", "install", "--offline", "--no-audit", "--no-update-notifier", self.download("holdfast-[0-9]*.tgz"))
+        output = self.run_in_project("node", "--input-type=module", "--eval", """
             import { Client } from "holdfast";
             const client = new Client();
-            await client.put("npm", "works");
+            const watch = await client.watch("color");
+            await client.register("web", { id: "web-1", address: "127.0.0.1", port: 8081 });
+            await client.withLock("deploy", () => client.put("color", "blue"));
+            for await (const { changes } of watch) {
+              console.log((await client.resolver("web")).pick().port, changes[0].entry.text);
+              break;
+            }
             await client.close();""")
-        self.assert_works("npm", (self.project / "node_modules/holdfast/LICENSE").read_bytes())
+        self.assert_works(output, (self.project / "node_modules/holdfast/LICENSE").read_bytes())
 
     def test_java(self) -> None:
-        jar = released("holdfast-client-*[0-9].jar")
+        jar = self.download("holdfast-client-*[0-9].jar")
         (self.project / "Main.java").write_text("""
+            import holdfast.*;
             class Main {
               public static void main(String[] arguments) throws Exception {
-                try (var client = holdfast.HoldfastClient.connect(arguments[0])) { client.put("java", "works"); }
+                try (var client = HoldfastClient.connect(arguments[0]); var watch = client.watch("color"); var lock = client.lock("deploy")) {
+                  client.register("web", Instance.of("web-1", "127.0.0.1", 8081));
+                  lock.transact(Transaction.of(Step.put("color", "blue")));
+                  System.out.println(client.resolver("web").pick().orElseThrow().port() + " " + watch.take().changes().get(0).entry().text());
+                }
               }
             }""")
-        self.run_in_project("java", "-XX:TieredStopAtLevel=1", "-cp", f"{jar}:/usr/share/java/jackson-core.jar", "Main.java",
-                            self.cluster.endpoints)
+        output = self.run_in_project("java", "-XX:TieredStopAtLevel=1", "-cp", f"{jar}:/usr/share/java/jackson-core.jar", "Main.java",
+                                     self.cluster.endpoints)
         with zipfile.ZipFile(jar) as classes, zipfile.ZipFile(released("*-sources.jar")) as sources:
-            self.assert_works("java", classes.read("META-INF/LICENSE"))
+            self.assert_works(output, classes.read("META-INF/LICENSE"))
             self.assertEqual(classes.read("META-INF/maven/holdfast/holdfast-client/pom.xml"), released("*.pom").read_bytes())
             self.assertIn("holdfast/HoldfastClient.java", sources.namelist())
 
     def test_go(self) -> None:
-        with tarfile.open(released("holdfast-go-*.tar.gz")) as archive:
-            archive.extractall(self.project)
-        [module] = self.project.iterdir()
+        self.run_in_project("tar", "-xf", self.download("holdfast-go-*.tar.gz"))
+        [module] = filter(pathlib.Path.is_dir, self.project.iterdir())
         (self.project / "main.go").write_text("""package main
-            import ("context"; "holdfast")
-            func main() {
-                client, err := holdfast.New(holdfast.Options{})
+            import ("context"; "fmt"; "holdfast")
+            func must[T any](result T, err error) T {
                 if err != nil { panic(err) }
+                return result
+            }
+            func main() {
+                ctx, client := context.Background(), must(holdfast.New(holdfast.Options{}))
                 defer client.Close()
-                if _, err := client.Put(context.Background(), "go", "works"); err != nil { panic(err) }
+                watch := must(client.Watch(ctx, holdfast.Key("color"), 0))
+                must(client.Register(ctx, "web", holdfast.Instance{ID: "web-1", Address: "127.0.0.1", Port: 8081}, holdfast.RegisterOptions{}))
+                lock := must(client.Lock(ctx, "deploy"))
+                must(client.Put(lock.Context(), "color", "blue"))
+                fmt.Println(must(must(client.Resolver(ctx, "web")).Pick()).Port, must(watch.Next(ctx)).Changes[0].Value)
             }""")
         self.run_in_project("go", "mod", "init", "app")
         self.run_in_project("go", "mod", "edit", "-require=holdfast@v0.0.0", f"-replace=holdfast=./{module.name}")
-        self.run_in_project("go", "run", ".", GOPROXY="off")
-        self.assert_works("go", (module / "LICENSE").read_bytes())
+        self.assert_works(self.run_in_project("go", "run", ".", GOPROXY="off"), (module / "LICENSE").read_bytes())
