@@ -96,6 +96,22 @@ TEST_CASE_METHOD(Fleet, "a lease whose end is undecided delays no other renewal 
   CHECK(kept(waiting).ended == std::vector{ending});
 }
 
+TEST_CASE_METHOD(Fleet, "a merged renewal is checked again if logins become required while it waits") {
+  change({{kDisable}});
+  leader().is_cut_off = true;
+  const auto enabling = begin(leader(), nullptr, ChangeAuth{{kEnable}});
+  const auto anonymous = renew({{lease}}, "");
+  const auto other = renew({{lease}}, "");
+  pass(milliseconds(100));
+  REQUIRE(merged_renewals == 1);
+  REQUIRE(anonymous->verdict() == "waits");
+  leader().is_cut_off = false;
+  pass(milliseconds(100));
+  CHECK(enabling->verdict() == "ok");
+  CHECK(anonymous->verdict() == "not_logged_in");
+  CHECK(other->verdict() == "not_logged_in");
+}
+
 TEST_CASE("renewals are forwarded one by one below feature level 13") {
   Fleet fleet(state::level::kMergedRenewals - 1);
   const auto both = std::pair(fleet.renew(fleet.lease), fleet.renew(fleet.lease));
