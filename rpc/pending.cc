@@ -9,9 +9,17 @@
 namespace holdfast::rpc {
 
 Pending::Pending(Call& call) : call_(&call) { call.pending_ = this; }
+
+// GCC 14 reports the address of a temporary, although the next move or the destructor replaces that address.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wdangling-pointer"
+#endif
 Pending::Pending(Pending&& other) noexcept : call_(std::exchange(other.call_, nullptr)) {
   if (call_) call_->pending_ = this;
 }
+#pragma GCC diagnostic pop
+
 Pending::~Pending() {
   if (call_) end(fail(Errc::kUnknown, "this member is stopping; the request may still take effect"));
 }
