@@ -343,10 +343,12 @@ class Sdks(unittest.TestCase):
             import holdfast.*;
             class Main {
               public static void main(String[] arguments) throws Exception {
-                try (var client = HoldfastClient.connect(arguments[0]); var watch = client.watch("color"); var lock = client.lock("deploy")) {
+                try (var client = HoldfastClient.connect(arguments[0]); var watch = client.watch("color")) {
+                  var lock = client.lock("deploy");
                   client.register("web", Instance.of("web-1", "127.0.0.1", 8081));
                   lock.transact(Transaction.of(Step.put("color", "blue")));
-                  System.out.println(client.resolver("web").pick().orElseThrow().port() + " " + watch.take().changes().get(0).entry().text());
+                  int port = client.resolver("web").pick().orElseThrow().port();
+                  System.out.println(port + " " + watch.take().changes().get(0).entry().text());
                 }
               }
             }""")
@@ -370,7 +372,8 @@ class Sdks(unittest.TestCase):
                 ctx, client := context.Background(), must(holdfast.New(holdfast.Options{}))
                 defer client.Close()
                 watch := must(client.Watch(ctx, holdfast.Key("color"), 0))
-                must(client.Register(ctx, "web", holdfast.Instance{ID: "web-1", Address: "127.0.0.1", Port: 8081}, holdfast.RegisterOptions{}))
+                instance := holdfast.Instance{ID: "web-1", Address: "127.0.0.1", Port: 8081}
+                must(client.Register(ctx, "web", instance, holdfast.RegisterOptions{}))
                 lock := must(client.Lock(ctx, "deploy"))
                 must(client.Put(lock.Context(), "color", "blue"))
                 fmt.Println(must(must(client.Resolver(ctx, "web")).Pick()).Port, must(watch.Next(ctx)).Changes[0].Value)
