@@ -44,6 +44,7 @@ class RuntimeTest extends ServerTestBase {
     /** Limits its address space so that no further stack fits, because root is exempt from RLIMIT_NPROC. */
     static final class AtThreadLimit {
         private static final int LISTENERS = 16;
+        private static final int SPARE_STACKS = 8;
 
         public static void main(String[] arguments) throws Exception {
             String name = arguments[1];
@@ -57,12 +58,8 @@ class RuntimeTest extends ServerTestBase {
             Core core = lost.hold().core();
             Lease lease = core.leases().grant(15_000, limit());
 
-            limitAddressSpace("unlimited"); // Starts the JDK's process reaper.
-            String status = Files.readString(Path.of("/proc/self/status"));
-            long usedBytes = 1024 * Long.parseLong(status.replaceAll("(?s).*VmSize:\\s*(\\d+).*", "$1"));
-            limitAddressSpace(Long.toString(usedBytes + STACK_BYTES * 7 / 8));
-            assertThrows(OutOfMemoryError.class, new Thread()::start);
             var gate = new CompletableFuture<Void>();
+            exhaustThreadsUntil(gate);
             var notified = new AtomicInteger();
             for (int i = 0; i < LISTENERS; i++) { // Occupies all idle workers.
                 settings.onChange(snapshot -> {
@@ -90,6 +87,23 @@ class RuntimeTest extends ServerTestBase {
             await(client.async().put(name, "after"));
             client.tryLock(released.name()).orElseThrow().close();
             client.close();
+        }
+
+        /**
+         * The client may start threads between the measurement and the limit, and the JVM aborts if it is
+         * above the limit. The limit therefore leaves room for spare stacks, which idle threads then occupy.
+         */
+        private static void exhaustThreadsUntil(CompletableFuture<Void> gate) throws Exception {
+            String status = Files.readString(Path.of("/proc/self/status"));
+            long usedBytes = 1024 * Long.parseLong(status.replaceAll("(?s).*VmSize:\\s*(\\d+).*", "$1"));
+            limitAddressSpace(Long.toString(usedBytes + SPARE_STACKS * STACK_BYTES + STACK_BYTES * 7 / 8));
+            assertThrows(OutOfMemoryError.class, () -> {
+                for (int i = 0; i < 2 * SPARE_STACKS; i++) {
+                    var thread = new Thread(gate::join);
+                    thread.setDaemon(true);
+                    thread.start();
+                }
+            });
         }
 
         private static void limitAddressSpace(String bytes) throws Exception {
