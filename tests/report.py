@@ -15,7 +15,8 @@ from xml.etree import ElementTree
 
 EXPECTED_SKIPS = pathlib.Path(__file__).with_name("expected_skips.txt")
 FAILURE_OUTPUT = re.compile(r": FAILED:$|^FAILED \(|^SUMMARY: \w+Sanitizer", re.M)
-FAILURE_START = re.compile(r": FAILED:$|^(FAIL|ERROR): |ERROR: \w+Sanitizer")
+# The first line of a failure in Catch2, unittest, the sanitizers, Surefire, Go and Node.js.
+FAILURE_START = re.compile(r": FAILED:$|^(FAIL|ERROR): |ERROR: \w+Sanitizer|<<< (FAILURE|ERROR)!|^ *--- FAIL: |^ *not ok \d")
 EXCERPT_LINES = 18
 TRUNCATED_OUTPUT = "test output was removed since it exceeds the threshold"
 

@@ -136,6 +136,11 @@ class Report(InDirectory):
         self.assertEqual(self.report(shell_test("tls: a case", script + " && echo a.cc:1: FAILED: && false", properties)),
                          (1, "0 passed, 1 failed, 0 skipped"))
 
+    def test_the_summary_names_the_failed_case_of_every_framework(self):
+        for line in ("a.cc:1: FAILED:", "FAIL: test_a", "aCase <<< FAILURE!", "--- FAIL: TestA", "not ok 3 - a case"):
+            self.report(shell_test("suite", f"echo '{line}' && seq 50 && false"))
+            self.assertIn(f"From the output of suite:\n  {line}\n", self.output)
+
     def test_several_files_are_summed_and_none_may_be_missing(self):
         self.assertEqual(self.report(self.PASSES, "run.xml"), (0, "2 passed, 0 failed, 0 skipped"))
         self.assertEqual(self.report(self.PASSES, "missing.xml"), (1, "1 passed, 0 failed, 0 skipped"))
