@@ -500,7 +500,7 @@ LogDatabase::Room LogDatabase::room() {
   const auto pages = [this](const char* of) { return std::stoull(connection_->query(of)) * kLogPageBytes; };
   const std::uint64_t free = pages("PRAGMA freelist_count") + table_->free_bytes();
   const auto wal = static_cast<std::uint64_t>(connection_->wal_file_frames()) * frame_bytes(kLogPageBytes);
-  return {free + wal, pages("PRAGMA page_count") - free};
+  return {free + wal, pages("PRAGMA page_count") - free, wal - wal_bytes()};
 }
 
 void LogDatabase::write_copy(const std::string& path) {

@@ -100,6 +100,7 @@ class LogDatabase {
   struct Room {
     std::uint64_t free = 0;
     std::uint64_t used = 0;
+    std::uint64_t free_wal = 0;  ///< the part of `free` that the next commits overwrite
   };
   Room room();
   /// Gives the file system back what is free, for good. Cost: a copy of what is used, in memory too.

@@ -264,7 +264,9 @@ bool SqliteLogStore::shrink(bool is_quiet) {
     if (room.free < options_.shrink_from_bytes || room.free < room.used || database_.kept_bytes() > 0)
       return false;
     // Repeated attempts must not take the space that a cleanup needs.
-    if (!is_quiet && !options_.space->has_free(room.used + kShrinkStepBytes)) return false;
+    const std::uint64_t needed = room.used + kShrinkStepBytes;
+    if (!is_quiet && needed > room.free_wal && !options_.space->has_free(needed - room.free_wal))
+      return false;
     has_more = database_.shrink(options_.space->is_short() ? kShrinkStepRows : SIZE_MAX);
   } catch (const DiskFull&) {
     // It takes space to make space: the file stays as it is, and what was written in vain is given back.

@@ -529,6 +529,36 @@ TEST_CASE("a log that nothing was written to for some seconds gives back the spa
   CHECK((*SqliteLogStore::open(here.log_options()))->take_contents().entries.size() == 2);
 }
 
+// Moving the write-ahead log into the database can take the last free bytes, and locks allow no quiet time.
+TEST_CASE("a busy log on a full disk shrinks within the space of its write-ahead log") {
+  Watched here(6);
+  here.disk.set_capacity(10'000'000);
+  here.watch(500'000, 0);
+  ByHand* hand = nullptr;
+  LogStoreOptions options = here.log_options();
+  options.runner = [&] { return std::make_unique<ByHand>(hand); };
+  options.shrink_from_bytes = 100'000;
+  options.unwatched_bytes = 1;
+  auto log = *SqliteLogStore::open(std::move(options));
+  log->start();
+  std::uint64_t index = 0;
+  const auto write = [&](std::size_t bytes) {
+    log->write(std::nullopt, large(++index, bytes), {});
+    while (hand->turn() == Maintenance::kMoreNow) {
+    }
+  };
+  while (index < 100 && here.disk.contents("log.db").size() < 900'000) write(50'000);
+  REQUIRE(here.disk.contents("log.db-wal").size() > 900'000);
+
+  here.disk.set_capacity(here.disk.used_bytes() + 100'000);
+  log->compact(Index(index), Term(1), {{{MemberId(1), "n1", "a:1"}}, {}, {}});
+  for (int i = 0; i < 3; ++i) write(10);
+  CHECK(here.disk.used_bytes() < 300'000);
+  log->stop();
+  log.reset();
+  CHECK((*SqliteLogStore::open(here.log_options()))->take_contents().entries.size() == 3);
+}
+
 TEST_CASE(
     "a log that keeps being written to looks at the disk after so many bytes, one at rest in every turn") {
   Watched here(7);
