@@ -90,8 +90,11 @@ class Kubernetes(unittest.TestCase):
         self.assertEqual([item["metadata"]["name"] for item in before[MAPS]], ["created-in-holdfast", "map-0", "map-7"])
         self.api.stop()
 
+        # The API server can record events of its own.
+        events = self.site.ok(self.site.etcdctl("get /registry/events/ --prefix --keys-only")).split()
+        self.assertLessEqual({"/registry/events/default/in-etcd", "/registry/events/default/in-holdfast"}, set(events))
         self.site.follow(COPY, SAVE_COPY)
-        self.assertIn("no differences, 2 leased keys ignored", self.site.output)
+        self.assertIn(f"no differences, {len(events)} leased keys ignored", self.site.output)
         with self.subTest("the last step"):
             if not HAS_ETCDUTL:
                 self.skipTest(NO_ETCDUTL)
