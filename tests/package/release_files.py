@@ -1,11 +1,14 @@
 """The output of scripts/release, which the test "package: build the release" creates for the other tests."""
 import contextlib
+import os
 import pathlib
 import subprocess
 
 from cluster import BIN, Running
 
 DIST = BIN.parent / "tests/package/dist"
+# The prefix of a command that must run without privileges.
+AS_USER = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups") if os.geteuid() == 0 else ()
 
 
 def released(pattern: str) -> pathlib.Path:

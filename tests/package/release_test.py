@@ -19,7 +19,7 @@ import zipfile
 from cluster import BIN, Cluster, Running, eventually, free_ports
 from name_server import NameServer
 from programs import CHART, program
-from release_files import DIST, install_tarball, released, use_command
+from release_files import AS_USER, DIST, install_tarball, released, use_command
 from released_image import TREE, unpack_image
 
 WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-release-test."))
@@ -302,9 +302,9 @@ class Sdks(unittest.TestCase):
         return pathlib.Path(shutil.copy(released(pattern), self.project))
 
     def run_in_project(self, *words: Word, **variables: str) -> str:
-        user = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups") if os.geteuid() == 0 else ()
-        return run(*user, "env", "-i", f"PATH={os.environ['PATH']}", f"HOME={self.project}", f"HOLDFAST_ENDPOINTS={self.cluster.endpoints}",
-                   "HOLDFAST_TIMEOUT=60s", *(f"{name}={value}" for name, value in variables.items()), *words, cwd=self.project)
+        return run(*AS_USER, "env", "-i", f"PATH={os.environ['PATH']}", f"HOME={self.project}",
+                   f"HOLDFAST_ENDPOINTS={self.cluster.endpoints}", "HOLDFAST_TIMEOUT=60s",
+                   *(f"{name}={value}" for name, value in variables.items()), *words, cwd=self.project)
 
     def assert_works(self, output: str, license_text: bytes) -> None:
         self.assertEqual(output, "8081 blue\n")
