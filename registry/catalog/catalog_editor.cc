@@ -201,7 +201,9 @@ bool CatalogEditor::put_check(const std::string& node, Check next, bool starts_o
   const bool continues = is_same_check && !starts_over && old->status == next.status;
   next.reported = next.kind == Check::Kind::kTtl ? at_.time : ClusterTime(0);
   next.critical_since = continues ? old->critical_since : at_.time;
-  next.unreachable_at = continues && old->probe == next.probe ? old->unreachable_at : std::nullopt;
+  // The registration restarts a TTL, so that check is not silent.
+  const bool is_same_probe = continues && next.is_probe() && old->probe == next.probe;
+  next.unreachable_at = is_same_probe ? old->unreachable_at : std::nullopt;
   if (continues) {
     next.revisions = old->revisions;
     Check renewed = *old;

@@ -190,7 +190,7 @@ Reply OperationTraits<RegisterInstance>::apply(RegisterInstance& request, Tables
                 "instance \"" + request.instance.id + "\" of service \"" + request.service +
                     "\" was replaced or deregistered after an earlier copy of this request");
   }
-  if (!tables.catalog.all_failing().empty())
+  if (!tables.catalog.rows().services.all().empty())
     tables.catalog_editor().take_address(request.instance.address, request.instance.port);
   tables.registry.put(request.service, std::move(request.instance), tables.registry_moment(),
                       tables.registry_changes, bool(request.registered_at));

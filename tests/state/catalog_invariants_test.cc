@@ -118,17 +118,21 @@ void check_announced(const Machine& machine, const Applied& applied,
 
 TEST_CASE("random operations keep the catalog, the registry, the sessions and the indexes consistent") {
   Coverage coverage;
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 18; ++seed) {
     CatalogCluster cluster;
-    if (seed % 2 == 0) cluster.apply(RaiseFeatureLevel{level::kSharedCatalog});
+    if (seed > 4) cluster.apply(RaiseFeatureLevel{seed > 8 ? kSupportedLevel : level::kSharedCatalog});
     const Machine& machine = cluster.machine;
     Random random(seed);
     RandomCatalogOperations operations(random, machine, false);
+    std::vector<Operation> earlier;
     for (int step = 1; step <= 1500; ++step) {
       CAPTURE(seed, step);
       cluster.now += step % 400 == 0 ? catalog::kUnlistedLifetime : milliseconds(random.below(40));
       auto before = fingerprints(machine.catalog());
-      const Applied applied = cluster.apply(operations.next());
+      // Clients repeat their registrations, and an unchanged registration takes its own path.
+      const bool repeats = step > 50 && random.chance(30);
+      earlier.push_back(repeats ? earlier[earlier.size() - 1 - random.below(50)] : operations.next());
+      const Applied applied = cluster.apply(earlier.back());
       check_announced(machine, applied, std::move(before), fingerprints(machine.catalog()));
       for (const auto& [key, service] : machine.catalog().rows().services.all())
         check_mirror(machine, key, coverage);

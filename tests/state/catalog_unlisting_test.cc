@@ -87,6 +87,39 @@ TEST_CASE_METHOD(TwoInstances,
   CHECK(table().all_failing().empty());
 }
 
+// Only a member that loaded a checkpoint afterwards kept the deadline, so the members diverged.
+TEST_CASE_METHOD(TwoInstances, "registering a silent instance again restarts its deadline on every member") {
+  apply(RaiseFeatureLevel{level::kDeadInstances});
+  const auto pass_silently = [this](milliseconds time) {
+    now += time;
+    apply(ExpireChecks{.unlist_after = minutes(1)});
+  };
+  commit(web("a", {check_for("a")}, "n3"));
+  pass_silently(std::chrono::seconds(10));
+  pass_silently(std::chrono::seconds(30));
+  commit(web("a", {check_for("a")}, "n3"));
+  check_checkpoint();
+  pass_silently(std::chrono::seconds(10));
+  pass_silently(minutes(1) - milliseconds(1));
+  CHECK_FALSE(is_unlisted("n3"));
+  pass_silently(milliseconds(1));
+  CHECK(is_unlisted("n3"));
+}
+
+TEST_CASE_METHOD(TwoInstances, "a native instance replaces a dead instance that awaits its deregistration") {
+  apply(RaiseFeatureLevel{level::kDeadInstances});
+  add("n1", minutes(10));
+  report_unreachable("n1");
+  RegisterInstance native{"mail", {}};
+  native.instance.id = "m";
+  native.instance.address = table().node("n1")->address;
+  native.instance.port = 80;
+  native.is_without_lease = true;
+  REQUIRE(apply(native).reply);
+  CHECK(table().service({"n1", "a"}) == nullptr);
+  check_checkpoint();
+}
+
 TEST_CASE_METHOD(TwoInstances,
                  "a new instance replaces only an instance that has passed and does not respond") {
   const bool has_level = GENERATE(false, true);
