@@ -145,7 +145,7 @@ void TlsStream::await_admission(bool is_encrypted) {
     return self->start(is_encrypted, is_late);
   };
   if (client_queue_ == nullptr) return admission.add_member(host(), std::move(start));
-  admission.add_client(host(), !admission.clients().empty() && starts_urgently(socket_), std::move(start));
+  admission.add_client(host(), starts_urgently(socket_), std::move(start));
 }
 
 /// In plaintext, a client may shut down its side after the request, and still expect the response.

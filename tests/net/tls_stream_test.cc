@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "net/admission.h"
 #include "net/listener.h"
 #include "net/tls_stream.h"
 #include "tests/authority.h"
@@ -96,6 +97,24 @@ TEST_CASE("the first bytes are seen whatever records they come in, and are read 
   std::string heard;
   while (heard.size() < 11) heard += connection.read();
   CHECK(heard == "GET /health");
+}
+
+TEST_CASE("an urgent connection starts during a probe, also if it is the first that waits") {
+  EventLoop loop;
+  auto& admission = asio::use_service<Admission>(loop.io());
+  admission.set_probe([](Duration) {});
+  while (admission.admit_stream()) {
+  }
+  asio::ip::tcp::acceptor acceptor(loop.io(), {asio::ip::make_address("127.0.0.1"), 0});
+  asio::ip::tcp::socket client(loop.io());
+  client.connect(acceptor.local_endpoint());
+  client.send(asio::buffer(std::string("GET /readyz HTTP/1.1\r\n\r\n")));
+  const auto server =
+      std::make_shared<TlsStream>(acceptor.accept(), Encryption(), TlsStream::Refused(), true);
+  std::optional<asio::error_code> opened;
+  server->async_open([&opened](asio::error_code error) { opened = error; });
+  run_until(loop, [&opened] { return opened.has_value(); });
+  CHECK_FALSE(*opened);
 }
 
 TEST_CASE("a client that ends its half after the request still hears the answer") {
