@@ -160,19 +160,19 @@ func (a *authenticator) token(ctx context.Context) (string, *failure) {
 	return l.token, nil
 }
 
-// tokenFor is like token. A rejected login must not stop renewals, because a connection can renew with a
-// token that has ended.
-func (a *authenticator) tokenFor(ctx context.Context, p pool) (string, *failure) {
-	token, f := a.token(ctx)
-	if f == nil || p != renewalPool || f.Code != ErrWrongPassword {
-		return token, f
-	}
+// tokenFor is like token. A connection can renew with a token that has ended, so a renewal depends on a
+// login only after that renewal was rejected.
+func (a *authenticator) tokenFor(ctx context.Context, p pool, wasRejected bool) (string, *failure) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.lastToken == "" {
-		return "", f
+	last := a.lastToken
+	a.mu.Unlock()
+	if p != renewalPool || wasRejected || last == "" {
+		return a.token(ctx)
 	}
-	return a.lastToken, nil
+	if l := a.currentLogin(); isDone(l.done) && l.err == nil {
+		return l.token, nil
+	}
+	return last, nil
 }
 
 // currentToken never logs in, and returns an empty string if the client has no usable token.

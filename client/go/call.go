@@ -172,7 +172,7 @@ func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 func (c *Client) attempt(ctx context.Context, p pool, r *request) (f *failure) {
 	for {
 		if !r.anonymous {
-			if r.token, f = c.auth.tokenFor(ctx, p); f != nil {
+			if r.token, f = c.auth.tokenFor(ctx, p, r.refreshes > 0); f != nil {
 				return f
 			}
 		}

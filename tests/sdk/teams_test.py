@@ -95,6 +95,15 @@ class Credentials(Cached):
         client.rejected("wrong_password", "get", key=self.key)
         throughout(SHORT_TTL_MS / 1000 + 1, lambda: client.is_safe(lock), "the lock stays safe")
 
+    def test_a_slow_login_does_not_stop_the_renewals(self):
+        client = self.connect(user=self.name, password_file=str(self.password_file))
+        lock = self.hold(client, ttl_ms=SHORT_TTL_MS)
+        self.cluster.await_renewal(*self.cluster.lock_leases(self.name))
+        self.proxy.withhold_response(password_of(self.name))
+        self.revoke_tokens()
+        client.send("get", key=self.key)
+        throughout(SHORT_TTL_MS / 1000 + 1, lambda: client.is_safe(lock), "the lock stays safe")
+
     def test_every_kind_of_watch_resumes_after_a_revocation(self):
         client = self.connect(user=self.name, password_file=str(self.password_file))
         (follower, resolver), watch = self.open_both(client), self.watch(client)

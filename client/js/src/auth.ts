@@ -56,13 +56,13 @@ export class Auth {
     return this.#loginToken;
   }
 
-  /** A rejected login must not stop renewals, because a connection can renew with a token that has ended. */
+  /** Does not wait for a new login, because a connection can renew with a token that has ended. */
   async renewalToken(limits: Limits): Promise<string | undefined> {
+    if (this.#lastToken === undefined) return this.token(limits);
     try {
-      return await this.token(limits);
+      return await this.token({ ...limits, deadline: now() });
     } catch (error) {
-      const isRejected = error instanceof Failure && error.code === "wrong_password";
-      if (!isRejected || this.#lastToken === undefined) throw error;
+      if (!(error instanceof Failure)) throw error;
       return this.#lastToken;
     }
   }

@@ -128,8 +128,9 @@ export class Rpc {
       Promise<Responses["leases/keepAlive"]> {
     const method = "leases/keepAlive";
     const limits = { signal, deadline: now() + limitMs };
+    let needsLogin = false;
     return this.retry({ ...limits, neverPauses: true }, async () => {
-      const token = await this.#auth.renewalToken(limits);
+      const token = await (needsLogin ? this.#auth.token(limits) : this.#auth.renewalToken(limits));
       let current;
       while (!(current = this.members.route())) await this.#resolve(limits);
       const route = this.members.renewalRoute(current);
@@ -146,6 +147,7 @@ export class Rpc {
         if (signal.aborted) this.#lateRenewalFailed(route, error);
         const isNews = !signal.aborted || (error instanceof Failure && error.kind === "rejected");
         if (isNews && !this.#stopped.aborted) this.#failed(route, token, error, isQuiet);
+        needsLogin = error instanceof Failure && error.hasNewCredentials;
         throw error;
       } finally {
         unlink();

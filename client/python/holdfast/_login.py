@@ -57,12 +57,12 @@ class Login:
         return self._token
 
     async def renewal_token(self, deadline: float) -> str:
-        """A connection can go on renewing with a token that has ended, so a rejected login must not stop renewals."""
-        try:
+        """Does not wait for a new login, because a connection can renew with a token that has ended."""
+        if not self._last_token:
             return await self.token(deadline)
-        except RejectedError as error:
-            if error.code != "wrong_password" or not self._last_token:
-                raise
+        try:
+            return await self.token(now())
+        except HoldfastError:
             return self._last_token
 
     def refresh(self, sent: str, error: RejectedError) -> bool:

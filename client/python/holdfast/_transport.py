@@ -285,7 +285,8 @@ class Transport:
                              anonymous: bool, use: Use, on_loan: Callable[[Loan], None] | None = None, detour: int = 0) -> T:
         refreshes = 0
         while True:
-            token = "" if anonymous else await (self.login.renewal_token if use is Use.RENEWAL else self.login.token)(deadline)
+            get_token = self.login.renewal_token if use is Use.RENEWAL and not refreshes else self.login.token
+            token = "" if anonymous else await get_token(deadline)
             try:
                 return await self._on_member(exchange, token, deadline, use, on_loan, detour)
             except RejectedError as error:

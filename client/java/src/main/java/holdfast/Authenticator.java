@@ -54,14 +54,14 @@ final class Authenticator {
         return outcome.token();
     }
 
-    /** A rejected login must not stop renewals, because a connection can renew with an ended token. */
+    /** Does not wait for a new login, because a connection can renew with a token that has ended. */
     String renewalToken(Deadline deadline) throws Failure, InterruptedException {
-        try {
+        if (lastToken.isEmpty()) {
             return token(deadline);
+        }
+        try {
+            return token(Deadline.in(0));
         } catch (Failure failure) {
-            if (!failure.is("wrong_password") || lastToken.isEmpty()) {
-                throw failure;
-            }
             return lastToken;
         }
     }

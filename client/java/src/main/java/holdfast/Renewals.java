@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
@@ -49,6 +50,8 @@ final class Renewals {
     private final Monitor monitor = new Monitor();
     /** The duration of the last attempt that ended a round, or 0 while no lease is renewed. */
     private volatile long roundTripMillis;
+    /** Whether the token of the last attempt was rejected, so that the next attempt waits for a login. */
+    private final AtomicBoolean needsLogin = new AtomicBoolean();
 
     // Guarded by the monitor, as are the rounds.
     private final Map<Lease, Round> rounds = new HashMap<>();
@@ -202,7 +205,8 @@ final class Renewals {
             long waitedMillis = 0;
             String token = "";
             try {
-                token = core.authenticator().renewalToken(late);
+                Authenticator logins = core.authenticator();
+                token = needsLogin.getAndSet(false) ? logins.token(late) : logins.renewalToken(late);
                 route = core.members().forRenewal(late);
                 monitor.update(() -> allowNextIn(late.remainingMillis() + pauseMillis()));
                 renew(token, late, () -> clock.in(limitMillis));
@@ -210,7 +214,7 @@ final class Renewals {
             } catch (Failure failure) {
                 if (!isQuiet()) {
                     Core.LOG.log(Level.DEBUG, "cannot renew leases: " + failure.getMessage());
-                    core.authenticator().recover(failure, token);
+                    needsLogin.set(core.authenticator().recover(failure, token));
                 }
                 Timestamp failed = clock.now();
                 pauses = !failure.skipsPause() && !awaitMove(failure, ttl);
