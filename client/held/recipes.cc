@@ -152,6 +152,7 @@ class LeadLoop : public std::enable_shared_from_this<LeadLoop> {
 
   CallbackClient::Cancel start(const LeadOptions& options) {
     request_.options = {.ttl = options.ttl, .owner = options.owner, .lock_delay = options.lock_delay};
+    request_.outlasts_close = true;
     CallbackClient::Cancel cancel = [source = cancel_]() mutable { source.request_stop(); };
     cancel_on_stop_.emplace(options.stop, cancel);
     const auto add_canceller = [this, flag = options.stop_flag](sdk::Engine& engine) {
@@ -433,7 +434,8 @@ CallbackClient::Cancel CallbackClient::lead(std::string name, std::string value,
 Result<RunOutcome> Client::run_once(std::string name, std::string run, OnceJob job, LockOptions options) {
   const auto terms = options_of_run(std::move(run), job != nullptr, std::move(options));
   if (!terms) return tl::unexpected(terms.error());
-  Result<Lock> held = lock(name, *terms);
+  Result<Lock> held = detail::LockAccess::acquire_blocking(
+      impl_->runtime, {.name = name, .options = *terms, .outlasts_close = true});
   if (!held) return outcome_without_job(held.error());
   const Result<void> result = run_reported(*held, [&] { return job(*held); });
   const bool is_lost = release_after_work(*held);
@@ -447,9 +449,8 @@ CallbackClient::Cancel CallbackClient::run_once(std::string name, std::string ru
     done(tl::unexpected(terms.error()));
     return [] {};
   }
-  std::stop_source stop;
-  const sdk::LockWish request{
-      .name = name, .options = *terms, .interrupt = [stop]() mutable { stop.request_stop(); }};
+  const std::stop_source stop;
+  const sdk::LockWish request = request_for_work(name, *terms, stop);
   const auto job_ended = [name = std::move(name), fail_if_lost = terms->fail_if_lost,
                           done](const WorkEnd& end) {
     const bool reports_loss = end.result ? fail_if_lost : failed_with(end.result, Errc::kCancelled);

@@ -509,6 +509,19 @@ TEST_CASE_METHOD(Member, "closing the client stops the work of with_lock, but do
   CHECK(outcome(client.with_lock("deploy", close, {.ttl = 10min})) == "not_holder");
 }
 
+TEST_CASE_METHOD(Member, "closing the client does not release the lock of lead or run_once") {
+  const auto close = [this](Lock& lock, const auto&...) -> Result<void> {
+    client = Client(server.options());
+    CHECK_FALSE(lock.is_safe());
+    CHECK(outcome(client.lock(lock.name(), {.queue = false})) == "lock_held");
+    ++started;
+    return {};
+  };
+  CHECK(client.run_once("report", "monday", close, {.ttl = 10min}));
+  CHECK(outcome(client.lead("shop", "", close, {.ttl = 10min})) == "cancelled");
+  CHECK(started == 2);
+}
+
 TEST_CASE_METHOD(Member, "the coroutine of async_with_lock ends with its exception, its caller or its lock") {
   const auto fail = [](Lock&) -> asio::awaitable<Result<void>> { throw std::logic_error("broken"); };
   async.async_with_lock("deploy", fail, {.ttl = 10min}, record_end());
