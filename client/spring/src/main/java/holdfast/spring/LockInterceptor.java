@@ -7,8 +7,12 @@ import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -20,6 +24,7 @@ import org.springframework.context.expression.MethodBasedEvaluationContext;
 import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
+import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.env.Environment;
 import org.springframework.expression.Expression;
@@ -35,6 +40,9 @@ import org.springframework.util.ReflectionUtils;
 final class LockInterceptor implements MethodInterceptor {
     private static final boolean HAS_TRANSACTIONS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionManager", LockInterceptor.class.getClassLoader());
+
+    private static final Set<String> ASYNC_RESPONSES =
+            Set.of("DeferredResult", "WebAsyncTask", "StreamingResponseBody", "ResponseBodyEmitter", "SseEmitter");
 
     private record Plan(List<Expression> name, LockOptions options) {
     }
@@ -68,12 +76,28 @@ final class LockInterceptor implements MethodInterceptor {
         }
         Runnable leave = Locks.enter(lock);
         try {
-            return call.proceed();
+            Object result = call.proceed();
+            if (result instanceof Future<?> future) {
+                await(future);
+            }
+            return result;
         } catch (Throwable e) {
             ReflectionUtils.rethrowException(e);
             return null;
         } finally {
             leave.run();
+        }
+    }
+
+    /** With Async, Spring would wait for the future only after the release. It also reports the failure. */
+    private static void await(Future<?> future) throws InterruptedException {
+        try {
+            future.get();
+        } catch (ExecutionException | CancellationException e) {
+            return;
+        } catch (InterruptedException e) {
+            future.cancel(true);
+            throw e;
         }
     }
 
@@ -83,6 +107,7 @@ final class LockInterceptor implements MethodInterceptor {
                 || AnnotatedElementUtils.hasAnnotation(method.getDeclaringClass(), Async.class);
         boolean returnsEarly = Future.class.isAssignableFrom(result) ? !isAsync
                 : CompletionStage.class.isAssignableFrom(result)
+                        || isRunBySpringMvc(ResolvableType.forMethodReturnType(method))
                         || KotlinDetector.isSuspendingFunction(method)
                         || ReactiveAdapterRegistry.getSharedInstance().getAdapter(result) != null;
         Assert.state(!returnsEarly, "@Locked would release the lock before the work of " + method.getName()
@@ -94,6 +119,14 @@ final class LockInterceptor implements MethodInterceptor {
                 : List.of(name),
                 LockOptions.defaults().reentrant().maxWait(duration(locked.maxWait()))
                         .ttl(duration(locked.ttl())));
+    }
+
+    private static boolean isRunBySpringMvc(ResolvableType type) {
+        Class<?> result = type.toClass();
+        return result.getName().equals("org.springframework.http.ResponseEntity")
+                ? isRunBySpringMvc(type.getGeneric())
+                : result == Callable.class || result.getName().startsWith("org.springframework.web.")
+                        && ASYNC_RESPONSES.contains(result.getSimpleName());
     }
 
     private Duration duration(String text) {

@@ -1,5 +1,6 @@
 package holdfast.spring;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -15,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -24,11 +26,14 @@ import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.web.context.request.async.DeferredResult;
 
 class LocksTest extends Applications {
     interface Body {
@@ -50,8 +55,20 @@ class LocksTest extends Applications {
         public CompletableFuture<Void> early() {
             return new CompletableFuture<>();
         }
+
+        @Locked("deferred")
+        public DeferredResult<String> deferred() {
+            return new DeferredResult<>();
+        }
+
+        @Async
+        @Locked("order/#{#id}")
+        public CompletableFuture<Boolean> later(String id, Supplier<Boolean> work) {
+            return CompletableFuture.supplyAsync(work, CompletableFuture.delayedExecutor(200, MILLISECONDS));
+        }
     }
 
+    @EnableAsync
     @EnableAutoConfiguration
     static class Application {
         @Bean
@@ -147,6 +164,13 @@ class LocksTest extends Applications {
         other.close();
         assertThrows(IllegalArgumentException.class, () -> orders.misspelled("1"));
         assertThrows(IllegalStateException.class, orders::early);
+        assertThrows(IllegalStateException.class, orders::deferred);
+    }
+
+    @Test
+    void anAsyncMethodHoldsItsLockUntilItsFutureIsDone() {
+        assertFalse(orders.later(name, this::isFree).join());
+        assertTrue(isFree());
     }
 
     @Test
