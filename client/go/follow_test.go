@@ -36,6 +36,12 @@ func TestTreesMatchAMapAndNeverChange(t *testing.T) {
 	}
 }
 
+func TestAZeroSnapshotHasNoKeys(t *testing.T) {
+	if keys := (&Snapshot{}).Keys(); keys != nil {
+		t.Fatalf("got the keys %v", keys)
+	}
+}
+
 func TestAnUpdateDoesNotCopyAllKeys(t *testing.T) {
 	f := &Settings{}
 	changes := make([]Change, 10000)

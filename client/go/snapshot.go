@@ -63,6 +63,9 @@ func (s *Snapshot) Revision() uint64 { return s.revision }
 
 // Keys returns the keys in ascending order.
 func (s *Snapshot) Keys() (keys []string) {
+	if s.scope == nil {
+		return nil
+	}
 	for _, prefix := range s.scope.prefixes {
 		for _, one := range s.values.appendUnder(nil, prefix) {
 			if !s.scope.hasLayers {
