@@ -221,7 +221,10 @@ Result<void> AuthTable::change_mode(const Change& change, UserId by) {
 
 Result<void> AuthTable::check_administered(UserId by) const {
   for (const auto& [id, user] : users_) {
-    if ((id == by || !user.password_hash.empty()) && administers_cluster(user)) return {};
+    // A JWT is no reliable way in, because its issuer and keys can be removed.
+    const bool has_only_subjects = !user.names.empty() && std::ranges::all_of(user.names, is_subject_name);
+    if (((id == by && !has_only_subjects) || !user.password_hash.empty()) && administers_cluster(user))
+      return {};
   }
   return fail(Errc::kWouldLockOut,
               "this would leave the cluster without an administrator; first grant the role root to a user "

@@ -226,6 +226,17 @@ TEST_CASE_METHOD(Table, "the last administrator keeps a way in while authenticat
   CHECK(change(last, "ana") == "done");
 }
 
+TEST_CASE_METHOD(Table, "an administrator who has only a JWT cannot remove the last password") {
+  enable();
+  REQUIRE(set_issuer("prod", {}, WallTime(0), WallTime(0)));
+  must(
+      {{kAddUser, "ana"}, {kGrantRoles, "ana", {"root"}}, {kAddNames, "ana", {subject_name("prod", "ana")}}});
+  CHECK(change({kSetPassword, "root"}, "ana") == "would_lock_out");
+  must({{kAddNames, "ana", {"cn:ana"}}});
+  CHECK(change({kSetPassword, "root"}, "ana") == "done");
+  CHECK(change({kRemoveNames, "ana", {"cn:ana"}}, "ana") == "would_lock_out");
+}
+
 TEST_CASE_METHOD(Table, "the user root keeps its role until authentication is disabled") {
   enable();
   must({{kAddUser, "ana", {}, {}, "hash"}, {kGrantRoles, "ana", {"root"}}, {kAddRole, "root"}});
