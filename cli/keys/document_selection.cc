@@ -80,7 +80,7 @@ void warn_about_placeholders(const Profiles& profiles, KeySet& keys) {
 client::Result<std::set<std::uint64_t>> find_active_documents(const FileDocuments& documents,
                                                               const DocumentSelection& selection,
                                                               KeySet& keys) {
-  const std::vector<std::string>& profiles = selection.profiles;
+  const std::vector<std::string>& profiles = selection.files ? selection.files->active : selection.profiles;
   Profiles mentioned = {"default"};
   const Profiles active = expand_profiles(profiles, documents, mentioned);
   std::set<std::uint64_t> numbers;
@@ -102,18 +102,33 @@ client::Result<std::set<std::uint64_t>> find_active_documents(const FileDocument
   warn_about_placeholders(active, keys);
   warn_about_placeholders(mentioned, keys);
   if (numbers.empty()) return invalid(list_documents(documents) + ", and --profile selects no document");
+  if (selection.files != nullptr) {
+    selection.files->active.assign(active.begin(), active.end());
+    selection.files->mentioned.merge(mentioned);
+    return numbers;
+  }
   for (const std::string& profile : profiles) {
-    if (mentioned.contains(profile) || selection.has_other_files) continue;
+    if (mentioned.contains(profile)) continue;
     add_document_warning(keys, "does not mention --profile " + printable_excerpt(profile) + "; it " +
                                    list_documents(documents));
   }
   return numbers;
 }
 
+using Identity = std::string (*)(std::string_view name);
+
+/// "hosts" for "hosts[1]/port".
+std::string without_index(std::string_view name) {
+  const std::size_t open = name.find('[');
+  const std::size_t end = name.find_first_not_of("0123456789", open + 1);
+  const bool has_index = open < end && end < name.size() && end > open + 1 && name[end] == ']';
+  return std::string(has_index ? name.substr(0, open) : name);
+}
+
 /// Removes the names whose setting a later document defines. A list is one setting, so its elements all come
 /// from the same document. The names are grouped by a hash, because storing all identities would almost
 /// double the memory for a large file.
-void remove_overridden(FileDocuments& documents, const std::set<std::uint64_t>& numbers) {
+void remove_overridden(FileDocuments& documents, const std::set<std::uint64_t>& numbers, Identity identity) {
   struct Entry {
     std::size_t hash;
     FileDocument* document;
@@ -123,7 +138,7 @@ void remove_overridden(FileDocuments& documents, const std::set<std::uint64_t>& 
   for (auto number = numbers.rbegin(); number != numbers.rend(); ++number) {
     FileDocument& document = documents[*number - 1];
     const auto add = [&](const std::string& name) {
-      entries.push_back({std::hash<std::string>()(setting_identity(name)), &document, &name});
+      entries.push_back({std::hash<std::string>()(identity(name)), &document, &name});
     };
     for (const auto& [name, value] : document.values) add(name);
     for (const std::string& name : document.nulls) add(name);
@@ -133,7 +148,7 @@ void remove_overridden(FileDocuments& documents, const std::set<std::uint64_t>& 
   std::size_t current_hash = 0;
   for (const auto& [hash, document, name] : entries) {
     if (std::exchange(current_hash, hash) != hash) owners.clear();
-    const FileDocument*& owner = owners[setting_identity(*name)];
+    const FileDocument*& owner = owners[identity(*name)];
     if (owner == nullptr && !has_nonzero_index(*name)) owner = document;
     if (owner == nullptr || owner == document) continue;
     if (const auto found = document->values.find(*name); found != document->values.end())
@@ -141,8 +156,9 @@ void remove_overridden(FileDocuments& documents, const std::set<std::uint64_t>& 
   }
 }
 
-void overlay_documents(FileDocuments& documents, const std::set<std::uint64_t>& numbers, KeySet& keys) {
-  if (numbers.size() > 1) remove_overridden(documents, numbers);
+void overlay_documents(FileDocuments& documents, const std::set<std::uint64_t>& numbers, Identity identity,
+                       KeySet& keys) {
+  if (numbers.size() > 1) remove_overridden(documents, numbers, identity);
   for (auto number = numbers.rbegin(); number != numbers.rend(); ++number)
     move_document(documents[*number - 1], keys);
   std::erase_if(keys.values, [](const auto& entry) { return is_activation_key(entry.first); });
@@ -158,7 +174,7 @@ client::Result<void> join_selected_documents(FileDocuments& documents, const Doc
   const auto numbers =
       selection.profiles.empty() ? selection.numbers : find_active_documents(documents, selection, keys);
   if (!numbers) return tl::unexpected(numbers.error());
-  overlay_documents(documents, *numbers, keys);
+  overlay_documents(documents, *numbers, setting_identity, keys);
   return {};
 }
 
@@ -201,7 +217,7 @@ client::Result<KeySet> select_documents(FileDocuments documents, const DocumentS
   return tl::unexpected(done.error());
 }
 
-KeySet overlay_files(std::vector<KeySet> files) {
+KeySet overlay_files(std::vector<KeySet> files, bool has_spring_names) {
   FileDocuments documents;
   std::set<std::uint64_t> numbers;
   for (KeySet& file : files) {
@@ -209,7 +225,7 @@ KeySet overlay_files(std::vector<KeySet> files) {
     numbers.insert(documents.size());
   }
   KeySet keys;
-  overlay_documents(documents, numbers, keys);
+  overlay_documents(documents, numbers, has_spring_names ? setting_identity : without_index, keys);
   return keys;
 }
 

@@ -12,11 +12,17 @@
 /// Chooses among the documents of a YAML or properties file, and combines them into one set of keys.
 namespace holdfast::cli {
 
+/// What the files of one import have in common.
+struct ProfilesOfFiles {
+  std::vector<std::string> active;  ///< includes the profiles that earlier files have added
+  std::set<std::string> mentioned = {};
+};
+
 /// At most one of `profiles` and `numbers` is set.
 struct DocumentSelection {
   std::vector<std::string> profiles = {};
   std::set<std::uint64_t> numbers = {};  ///< from 1
-  bool has_other_files = false;          ///< which may mention the profiles
+  ProfilesOfFiles* files = nullptr;      ///< set and updated if the import has several files
 
   bool empty() const { return profiles.empty() && numbers.empty(); }
 };
@@ -30,7 +36,8 @@ void add_document_selection(CLI::App& command, DocumentSelection& target);
 client::Result<KeySet> select_documents(FileDocuments documents, const DocumentSelection& selection,
                                         FileFormat format);
 
-/// Later files override earlier ones, in the same way as documents.
-KeySet overlay_files(std::vector<KeySet> files);
+/// Later files override earlier ones, in the same way as documents. Without `has_spring_names`, different
+/// spellings are different settings.
+KeySet overlay_files(std::vector<KeySet> files, bool has_spring_names);
 
 }  // namespace holdfast::cli

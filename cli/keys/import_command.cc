@@ -45,19 +45,34 @@ struct ImportArguments {
   }
 };
 
+bool has_documents(FileFormat format) {
+  return format == FileFormat::kYaml || format == FileFormat::kProperties;
+}
+
 /// Errors: a phrase that follows the name of the file.
-client::Result<ImportFile> read_import_file(const std::string& path, const ImportArguments& arguments) {
+client::Result<ImportFile> read_import_file(const std::string& path, const ImportArguments& arguments,
+                                            ProfilesOfFiles& profiles) {
   const FileFormat format = arguments.format.value_or(format_by_name(path));
-  if (!arguments.documents.empty() && format != FileFormat::kYaml && format != FileFormat::kProperties)
+  if (!arguments.documents.empty() && !has_documents(format))
     return invalid("is not read as YAML or properties; remove --profile and --document, or set --format");
   if (format == FileFormat::kDirectory)
     return read_directory(path).map([](KeySet keys) { return ImportFile{std::move(keys)}; });
   auto bytes = read_bytes(path, kImportLimit);
   if (!bytes) return tl::unexpected(bytes.error());
   DocumentSelection selection = arguments.documents;
-  selection.has_other_files = arguments.paths.size() > 1;
+  if (arguments.paths.size() > 1) selection.files = &profiles;
   return parse_import_file(*std::move(bytes), path, arguments.format, selection,
                            arguments.index_lists ? ListStyle::kIndexed : ListStyle::kJson);
+}
+
+void warn_about_unused_profiles(const ImportArguments& arguments, const ProfilesOfFiles& profiles) {
+  for (const std::string& profile : arguments.documents.profiles) {
+    const auto names_it = [&](const std::string& path) {
+      return path.find("-" + profile + ".") != std::string::npos;
+    };
+    if (!profiles.mentioned.contains(profile) && std::ranges::none_of(arguments.paths, names_it))
+      complain("warning: none of the files mentions --profile " + printable_excerpt(profile));
+  }
 }
 
 /// Prints the warnings of the files, and combines the files.
@@ -67,9 +82,11 @@ client::Result<ImportFile> read_import_files(const ImportArguments& arguments) {
                     arguments.format == FileFormat::kDirectory))
     return invalid("--merge, --base, --document and --format dir accept only one PATH");
   std::vector<KeySet> files;
+  ProfilesOfFiles profiles{arguments.documents.profiles};
+  bool has_spring_names = true;
   for (const std::string& path : arguments.paths) {
     const std::string name = path == kStandardInput ? "standard input" : printable(path);
-    auto file = read_import_file(path, arguments);
+    auto file = read_import_file(path, arguments, profiles);
     if (!file) return invalid(name + " " + file.error().message);
     for (const std::string& warning : file->keys.warnings) complain("warning: " + name + " " + warning);
     if (is_alone) return file;
@@ -77,8 +94,10 @@ client::Result<ImportFile> read_import_files(const ImportArguments& arguments) {
     if (file->keys.values.empty() && file->keys.nulls.empty() && arguments.rules.remove)
       return invalid(name + " contains no keys; leave it out to import the other files with --delete");
     files.push_back(std::move(file->keys));
+    has_spring_names &= has_documents(arguments.format.value_or(format_by_name(path)));
   }
-  return ImportFile{.keys = overlay_files(std::move(files)), .needs_separator = true};
+  warn_about_unused_profiles(arguments, profiles);
+  return ImportFile{.keys = overlay_files(std::move(files), has_spring_names), .needs_separator = true};
 }
 
 void warn_about_json_lists(const KeySet& keys) {

@@ -87,13 +87,34 @@ class Import(SingleNode):
         words = ("import", base, prod, self.path / "last.yml", "--prefix", f"{self.name}/")
         before = self.put({"old": "1"})
         done = self.run_cli(*words, "--delete", "--profile", "prod")
-        self.assertEqual((done.status, b"does not mention" in done.err), (0, False), done)
+        self.assertEqual((done.status, b"--profile" in done.err), (0, False), done)
         self.assertEqual(self.values(), {"db.url": "prod", "db.maxSize": "9", "hosts[0]": "c", "kept": "1"})
         self.assertEqual(self.put({"next": "1"}), before + 2)
         self.assert_refused(self.run_cli(*words, "--merge"), 2, "only one PATH")
         self.assert_refused(self.run_cli("import", base, "missing.yml", "--prefix", "a/"), 2, "missing.yml")
         prod.write_text("")
         self.assert_refused(self.run_cli(*words, "--delete"), 2, "contains no keys")
+
+    def import_files(self, files, *options):
+        self.path.mkdir(exist_ok=True)
+        for name, text in files.items():
+            (self.path / name).write_text(text)
+        done = self.run_cli("import", *(self.path / name for name in files), "--prefix", f"{self.name}/", "--delete", *options)
+        self.assertEqual(done.status, 0, done)
+        return done.err
+
+    def test_several_files_share_their_profiles(self):
+        files = {"a.yml": "spring.profiles.group.prod: proddb\n",
+                 "b.yml": "url: dev\n---\nspring.config.activate.on-profile: proddb\nurl: prod\n"}
+        self.assertNotIn(b"--profile", self.import_files(files, "--profile", "prod"))
+        self.assertEqual(self.values()["url"], "prod")
+        self.assertIn(b"none of the files mentions --profile prdo", self.import_files(files, "--profile", "prdo"))
+
+    def test_only_the_names_of_springs_formats_have_several_spellings(self):
+        self.import_files({"a.env": "http_proxy=a\nHTTP_PROXY=a\n", "b.env": "HTTP_PROXY=b\n"})
+        self.assertEqual(self.values(), {"http_proxy": "a", "HTTP_PROXY": "b"})
+        self.import_files({"a.json": '{"s_1_10": 1, "hosts": ["a", "b"]}', "b.json": '{"s_11_0": 2, "hosts": ["c"]}'}, "--index-lists")
+        self.assertEqual(self.values(), {"s_1_10": "1", "s_11_0": "2", "hosts[0]": "c"})
 
     def test_lists_can_be_stored_with_indexes(self):
         self.path.write_text("a: [x, ~, [y]]\nb: [{c: 1, d: []}, {}]\n")
