@@ -41,8 +41,8 @@ final class LockInterceptor implements MethodInterceptor {
     private static final boolean HAS_TRANSACTIONS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionManager", LockInterceptor.class.getClassLoader());
 
-    private static final Set<String> ASYNC_RESPONSES =
-            Set.of("DeferredResult", "WebAsyncTask", "StreamingResponseBody", "ResponseBodyEmitter", "SseEmitter");
+    private static final Set<String> ASYNC_RESPONSES = Set.of(
+            "DeferredResult", "WebAsyncTask", "StreamingResponseBody", "ResponseBodyEmitter", "SseEmitter");
 
     private record Plan(List<Expression> name, LockOptions options) {
     }
