@@ -438,16 +438,19 @@ TEST_CASE_METHOD(Member,
 
 TEST_CASE_METHOD(Member, "a leading coroutine is cancelled for a resignation, and lead campaigns again") {
   async.async_lead(
-      "shop", "a", [this](Leadership&) { return work_forever(); }, {}, record_end());
+      "shop", "a", [this](Leadership&) { return work_forever(); }, {.ttl = 10min}, record_end());
   run_until([&] { return started == 1; });
   REQUIRE(client.ask_to_resign("shop", 0));
   run_until([&] { return started == 2; });
-  SECTION("lead is cancelled") { CHECK(cancel_and_await_end() == "cancelled"); }
-  SECTION("the client is destroyed") {
+  SECTION("lead is cancelled") {
+    CHECK(cancel_and_await_end() == "cancelled");
+    CHECK_FALSE(client.leader("shop").value());
+  }
+  SECTION("the client is destroyed, which leaves the leadership to its lease") {
     client = Client(server.options());
     CHECK(await_end() == "cancelled");
+    CHECK(client.leader("shop").value());
   }
-  CHECK_FALSE(client.leader("shop").value());
 }
 
 TEST_CASE_METHOD(Member, "an exception of the work ends lead after the release") {
