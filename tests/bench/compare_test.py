@@ -80,7 +80,8 @@ class Charts(unittest.TestCase):
 
     def test_the_manual_has_the_same_rates_in_its_chart_and_its_table(self):
         docs = COMPARE.parents[1] / "docs"
-        rows = [line for line in (docs / "reference/performance.md").read_text().splitlines() if " per second, " in line and line[0] == "|"]
+        section = (docs / "reference/performance.md").read_text().split("\n## Request rates\n")[1].split("\n## ")[0]
+        rows = [line for line in section.splitlines() if " per second, " in line and line[0] == "|"]
         rates = [cell.strip() for row in rows for cell in row.split("|")[2:] if cell.strip()]
         self.assertEqual(len(rows), len(compare.LOADS))
         self.assertEqual([label for label in labels((docs / "images/etcd-comparison.svg").read_text()) if label[0].isdigit()], rates)

@@ -50,7 +50,7 @@ class Fleet(unittest.TestCase):
 
     def test_expired_instances_are_counted_and_register_again(self):
         cluster = self.start_cluster()
-        options = argparse.Namespace(instances=3, service_size=3, ramp=100, ttl=2, processes=1)
+        options = argparse.Namespace(instances=3, service_size=3, ramp=100, ttl=2, processes=1, go=False)
 
         def has_leases(count):
             response = cluster.request(0, "/v1/leases/list", {})
@@ -94,8 +94,8 @@ class Fleet(unittest.TestCase):
         self.assertEqual((table["Leader kill: live instances expired"], table["Leader kill: locks lost"]), ("0", "0 of 1"))
 
     def test_every_client_has_its_own_address(self):
-        options = argparse.Namespace(instances=4, service_size=2, ramp=100, ttl=60, processes=1)
-        for program in ([str(BIN / "holdfast-bench"), "fleet", "--passive"], [build_go_fleet()]):
+        for go, program in ((False, [str(BIN / "holdfast-bench"), "fleet", "--passive"]), (True, [build_go_fleet()])):
+            options = argparse.Namespace(instances=4, service_size=2, ramp=100, ttl=60, processes=1, go=go)
             cluster = self.start_cluster()
             with self.subTest(program[0]), running_fleet(cluster, program, options) as fleet:
                 fleet.wait_until_ready()
