@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(holdfast VERSION 0.8.0 LANGUAGES C CXX) # C: a check in CapnProtoConfig needs it
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 
@@ -10,6 +10,7 @@ include(cmake/LibraryDependencies.cmake)
 
 # Inside another project (FetchContent, add_subdirectory) there is holdfast::client, and nothing else.
 if(NOT PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_CXX_STANDARD 20) # The library supports older compilers than the server.
   set(CMAKE_UNITY_BUILD ON)
   include(cmake/Module.cmake)
   foreach(folder base schema tls net client)

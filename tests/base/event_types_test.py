@@ -9,7 +9,7 @@ HEADER = (pathlib.Path(__file__).resolve().parents[2] / "base/event_types.h").re
 
 def compile_errors(source):
     """Without warning options, as in a build that does not treat warnings as errors."""
-    done = subprocess.run([os.environ.get("HOLDFAST_CXX", "c++"), "-std=c++20", "-fsyntax-only", "-x", "c++", "-"],
+    done = subprocess.run([os.environ.get("HOLDFAST_CXX", "c++"), "-std=c++2b", "-fsyntax-only", "-x", "c++", "-"],
                           input=source, capture_output=True, text=True, timeout=120)
     return done.stderr if done.returncode else ""
 

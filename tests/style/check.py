@@ -126,6 +126,11 @@ def precompiled_headers(root):
     return sorted(path.relative_to(root).as_posix() for path in root.glob("cmake/precompiled/*.h"))
 
 
+def library_overlays(root):
+    """The headers that extend a library's header of the same name."""
+    return sorted(root.glob("cmake/capnp_0/*/*.h"))
+
+
 def console_sources(root):
     """ESLint and tsc check these files. Only the rules on file names and unfinished work apply here."""
     return sorted(p for folder in ("console", "tests/console") for p in (root / folder).rglob("*")
@@ -337,7 +342,7 @@ def formatting(root):
     if tool is None:
         yield "clang-format is missing: scripts/deps --tests installs it"
         return
-    files = [str(root / p) for p in sources(root) + precompiled_headers(root)]
+    files = [str(root / p) for p in sources(root) + library_overlays(root) + precompiled_headers(root)]
     run = subprocess.run([tool, "--dry-run", *files], capture_output=True, text=True)
     for name in sorted({line.split(":")[0] for line in run.stderr.splitlines() if ": warning:" in line}):
         yield f"{pathlib.Path(name).relative_to(root)}: clang-format would change it"

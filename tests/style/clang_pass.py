@@ -22,13 +22,14 @@ from passed_checks import PassedChecks
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 import join_sources  # noqa: E402
 
-FLAGS = ["-std=c++20", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
+FLAGS = ["-std=c++2b", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
          "-Wno-unused-function", "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DASIO_NO_DEPRECATED",
          "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""', '-DSTART_TABLE=""',
          "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE",  # asio does not detect the coroutines of Clang 14
          "-DHAVE_STDBOOL_H"]  # without it, ldns redefines bool for the rest of its batch
 # What a folder's own build defines.
 DEFINED = {
+    "cmake/capnp_0": ["-Wno-include-next-outside-header"],
     "tests/sim": ["-DHOLDFAST_SEEDED_BUGS", '-DHOLDFAST_SOURCE_DIR=""', '-DHOLDFAST_SIM_PROGRAM=""', '-DHOLDFASTD_PROGRAM=""',
                   '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1"],
     "tests/fuzz": ["-DHOLDFAST_FUZZ_TARGET=peer_frame", '-DHOLDFAST_FUZZ_INPUTS=""'],
@@ -59,7 +60,7 @@ def failure(run):
 
 class Tree:
     def __init__(self, root, prefixes):
-        names = [path.relative_to(root).as_posix() for path in check.sources(root)]
+        names = [path.relative_to(root).as_posix() for path in check.sources(root) + check.library_overlays(root)]
         self.texts = {name: (root / name).read_text() for name in names}
         self.root, self.exempt = root, check.exempt(root)
         self.wanted = [name for name in self.texts if name.startswith(tuple(prefixes or [""]))]

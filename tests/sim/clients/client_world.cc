@@ -363,8 +363,10 @@ void ClientWorld::check_health() {
     const registry::Instance* const listed =
         stage_.oracle->machine().registry().find(InstanceClient::kService, client.id());
     std::vector<registry::Share> reports;
-    if (listed != nullptr)
-      reports = listed->shares.empty() ? decltype(reports){{listed->lease, listed->health}} : listed->shares;
+    if (listed != nullptr) {
+      reports = listed->shares;
+      if (reports.empty()) reports.push_back({listed->lease, listed->health});
+    }
     const auto own = std::ranges::find(reports, client.lease(), &registry::Share::lease);
     if (own == reports.end()) {
       stage_.verdict.fail(Invariant::kProgress, client.id() + " is not registered");
