@@ -37,7 +37,9 @@ def loader(program: pathlib.Path) -> pathlib.Path:
 
 def shared_libraries(*programs: pathlib.Path) -> set[pathlib.Path]:
     """Returns: the direct and indirect dependencies, except the loader. Each file name is the name that the loader looks for."""
-    listing = run("ldd", *programs, LD_LIBRARY_PATH="", LD_PRELOAD="")
+    # The loader might otherwise prefer the C++ library of a compiler that is not from Debian.
+    multiarch = run("dpkg-architecture", "--query", "DEB_HOST_MULTIARCH").strip()
+    listing = run("ldd", *programs, LD_LIBRARY_PATH=f"/lib/{multiarch}", LD_PRELOAD="")
     if missing := sorted(set(re.findall(r"(\S+) => not found", listing))):
         raise ReleaseError(f"the programs need {', '.join(missing)}, which this machine lacks. Run scripts/deps and build again.")
     return {pathlib.Path(path) for path in re.findall(r"=> (/.*) \(0x", listing)}

@@ -59,7 +59,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--output", type=pathlib.Path, default=TREE / "build/dist", metavar="DIR",
                         help="a new or empty directory for the files (default: build/dist)")
     parser.add_argument("--build-dir", type=pathlib.Path, metavar="DIR",
-                        help="use this finished CMake build, instead of installing packages and building build/release")
+                        help="use this finished CMake build, instead of installing packages and building build/debian")
     arguments = parser.parse_args()
     for name in arguments.artifacts:
         if name not in ARTIFACTS:
@@ -68,14 +68,14 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def install_and_compile(artifacts: list[Artifact]) -> pathlib.Path:
-    """Returns: the build directory. The tests use the same directory, so nothing is compiled twice."""
+    """Returns: the build directory."""
     commands = [["scripts/deps", *(word for artifact in artifacts for package in artifact.packages for word in ("--with", package))]]
     if targets := sorted({target for artifact in artifacts for target in artifact.targets}):
-        commands.append(["scripts/build", *targets])
+        commands.append(["scripts/build", "--preset", "debian", *targets])
     for command in commands:
         if subprocess.run(command, cwd=TREE, check=False).returncode != 0:
             raise ReleaseError(f"{command[0]} failed. Its messages are above.")
-    return TREE / "build/release"
+    return TREE / "build/debian"
 
 
 def write_checksums(directory: pathlib.Path) -> None:

@@ -13,8 +13,8 @@ holdfast_compiler_tests("package: an external project finds, builds and runs aga
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   # The artifacts must be readable by everyone, whatever the umask of the build is.
   add_test(NAME "package: build the release"
-           COMMAND sh -c [[umask 077 && rm -rf "$2" && exec "$0" --build-dir "$1" --output "$2"]]
-                   ${CMAKE_SOURCE_DIR}/scripts/release ${CMAKE_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR}/dist)
+           COMMAND sh -c [[umask 077 && rm -rf "$1" && exec "$0" --output "$1"]]
+                   ${CMAKE_SOURCE_DIR}/scripts/release ${CMAKE_CURRENT_BINARY_DIR}/dist)
   set_tests_properties("package: build the release" PROPERTIES LABELS package FIXTURES_SETUP release TIMEOUT 1500 COST 900)
 
   holdfast_process_tests(package console_build release_script fetch debian)

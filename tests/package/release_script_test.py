@@ -45,12 +45,12 @@ class Script(unittest.TestCase):
         self.assertNotIn("deps", output)
 
     def test_a_program_of_another_version_is_rejected(self) -> None:
-        self.write_script("build/release/bin/holdfast", f"echo holdfast {VERSION}")
-        self.write_script("build/release/bin/holdfastd", "echo holdfastd 0.1.0")
+        self.write_script("build/debian/bin/holdfast", f"echo holdfast {VERSION}")
+        self.write_script("build/debian/bin/holdfastd", "echo holdfastd 0.1.0")
         self.assertIn(f'reports "holdfastd 0.1.0", but the source has version {VERSION}', self.release("image"))
 
     def test_it_installs_and_compiles_only_what_the_artifacts_need(self) -> None:
-        self.assertIn("deps --with busybox --with ca-certificates\nbuild holdfast holdfastd\n", self.release("image"))
+        self.assertIn("deps --with busybox --with ca-certificates\nbuild --preset debian holdfast holdfastd\n", self.release("image"))
         self.assertRegex(self.release(), r"deps .*--with maven\b.*\nbuild .*holdfast_sdk .*portable\n")
         self.assertTrue(self.release("chart", status=0).startswith("deps \nbuilding chart\n"))
 
@@ -59,8 +59,8 @@ class Script(unittest.TestCase):
         self.assertIn("scripts/build failed", self.release("image"))
 
     def test_a_build_without_the_console_is_rejected_and_leaves_no_files(self) -> None:
-        (self.tree / "build/release").mkdir(parents=True)
-        (self.tree / "build/release/bin").symlink_to(BIN)
+        (self.tree / "build/debian").mkdir(parents=True)
+        (self.tree / "build/debian/bin").symlink_to(BIN)
         self.assertIn("must include the web console", self.release("chart", "image"))
         self.assertEqual(list(self.dist.iterdir()), [])
 
