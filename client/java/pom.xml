@@ -22,7 +22,7 @@
     <holdfast.target>${project.basedir}/target</holdfast.target>
     <failIfNoTests>true</failIfNoTests>
 
-    <jackson.version>2.23.0</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
     <junit.version>6.1.3</junit.version>
     <!-- Before OkHttp 5, the artifact is named okhttp. -->
     <okhttp.artifact>okhttp-jvm</okhttp.artifact>

@@ -10,8 +10,8 @@
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <holdfast.target>${project.basedir}/target</holdfast.target>
-    <boot.version>4.2.0</boot.version>
-    <cloud.version>2026.0.0</cloud.version>
+    <boot.version>4.2.1</boot.version>
+    <cloud.version>2026.0.1</cloud.version>
   </properties>
 
   <dependencyManagement>
@@ -62,7 +62,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-spring</artifactId>
-      <version>6.10.0</version>
+      <version>7.12.0</version>
     </dependency>
   </dependencies>
 

@@ -43,7 +43,6 @@ foreach(sdk python asyncio ${built_sdks}) # The C++ library has no HTTP transpor
 endforeach()
 foreach(sdk python asyncio)
   holdfast_scenarios(sdk_oldest ${sdk} calls LIBRARIES oldest)
-  holdfast_scenarios(sdk_newest ${sdk} calls LIBRARIES newest)
 endforeach()
 holdfast_scenarios(sdk asyncio ${front_end})
 holdfast_scenarios(sdk asyncio ${mixed} PART front_end)

@@ -13,6 +13,9 @@ STAND_INS = {
     "id": "echo 0",
     "cmake": "",
     "go": 'echo "${GO_VERSION-go1.99.1}"',
+    "javac": 'echo "${JAVA_VERSION-javac 99.0.1}"',
+    "node": 'echo "${NODE_VERSION-v99.1.0}"',
+    "python3": f'[ "$1" = --version ] || exec {sys.executable} "$@"; echo "${{PYTHON_VERSION-Python 3.99.0}}"',
     "systemctl": "",
     "apt-cache": r"printf '%s:\n  Candidate: 99\n' ${@:2}",
     "dpkg-query": '[ -e "$DPKG_ROOT/installed/${!#}" ] && echo installed',
@@ -31,15 +34,14 @@ SKIPPED = '<testcase name="b" status="notrun"><skipped message="SKIP_RETURN_CODE
 class Scripts(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for folder in ("bin", "installed", "tests/frameworks/go", "usr/sbin"):
+        for folder in ("bin", "installed", "tests/go", "usr/sbin"):
             (self.root / folder).mkdir(parents=True)
         shutil.copytree(TREE / "scripts", self.root / "scripts")
         shutil.copytree(TREE / "cmake", self.root / "cmake")
-        for name in ("labels.txt", "report.py", "expected_skips.txt", "frameworks/go/go.mod"):
+        for name in ("labels.txt", "report.py", "expected_skips.txt"):
             shutil.copy(TREE / "tests" / name, self.root / "tests" / name)
         for name in REAL_PROGRAMS:
             (self.root / "bin" / name).symlink_to(shutil.which(name))
-        (self.root / "bin/python3").symlink_to(sys.executable)
         for name, body in STAND_INS.items():
             (self.root / "bin" / name).write_text(f'#!/bin/bash\necho {name} "$*" >>"$DPKG_ROOT/calls"\n{body}\n')
             (self.root / "bin" / name).chmod(0o755)
@@ -166,6 +168,14 @@ class Scripts(unittest.TestCase):
                 self.assertEqual((self.installed(), self.calls("cmake")), (set(), []))
         for options in ("", "-L ^cli$"):
             self.script(f"test {options}", GO_VERSION="")
+
+    def test_all_old_toolchains_are_named_at_once(self):
+        old = {"JAVA_VERSION": "javac 17.0.2", "NODE_VERSION": "", "PYTHON_VERSION": "Python 3.9.2"}
+        said = self.script("test -L ^sdk$", 1, **old)
+        for name in ("Java 17.0.2", "no Node.js", "Python 3.9.2"):
+            self.assertIn(f"but PATH has {name}.", said)
+        self.assertNotIn("Go", said)
+        self.script("test", **old)
 
     def test_a_failure_is_not_retried(self):
         self.script("test -L raft", 1, CTEST_STATUS="8", RESULT='<testcase name="a" status="fail"/>')

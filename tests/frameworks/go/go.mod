@@ -1,9 +1,9 @@
 module frameworks
 
-go 1.26.7
+go 1.27.0
 
 require (
-	github.com/hashicorp/consul/api v1.34.5
+	github.com/hashicorp/consul/api v1.35.0
 	github.com/hashicorp/go-hclog v1.6.3
 	github.com/zeromicro/go-zero v1.11.0
 	go.etcd.io/etcd/client/v3 v3.7.5

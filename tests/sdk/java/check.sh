@@ -5,8 +5,7 @@
 # The other checks need that build:
 #   test             runs the JUnit tests
 #   oldest, okhttp4  run the same classes with Java 17 and older libraries
-#   newest           runs the same classes with Java 25
-#   spring, grpc     run the application in the folder of that name with Java 25
+#   spring, grpc     run the application in the folder of that name
 set -eu
 [ -z "${SDK_JAVA_BUILD-}" ] || SDK_JAVA_BUILD=$(realpath -m "$SDK_JAVA_BUILD")
 cd "$(dirname "$0")/../../.."
@@ -81,7 +80,6 @@ test_with_versions() {
 
 # Selects the Maven project in the folder that has the name of the check.
 use_application() {
-  use_jdk 25
   jar=$(echo "$build"/lib/holdfast-client-*.jar)
   project=tests/sdk/java/$check
   build=$build/$check
@@ -109,10 +107,6 @@ case $check in
     test_with_versions -Dokhttp.artifact=okhttp -Dokhttp.version=4.12.0 -Djunit.version=5.14.5 \
       -Dtest=OkHttpTest,ModuleTest,ExtensionTest "$@"
     ;;
-  newest)
-    use_jdk 25
-    test_with_versions "$@"
-    ;;
   spring)
     use_application
     maven "$quiet" -Dholdfast.jar="$jar" -Dmaven.compiler.failOnWarning package "$@"
@@ -123,7 +117,7 @@ case $check in
     run_tests -Dholdfast.jar="$jar" -Dmaven.compiler.failOnWarning test "$@"
     ;;
   *)
-    echo "usage: $0 build|checkstyle|test|oldest|okhttp4|newest|spring|grpc [MAVEN_OPTION...]" >&2
+    echo "usage: $0 build|checkstyle|test|oldest|okhttp4|spring|grpc [MAVEN_OPTION...]" >&2
     exit 2
     ;;
 esac

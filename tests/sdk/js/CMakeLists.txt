@@ -1,7 +1,6 @@
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mjs)
-list(REMOVE_ITEM files next_test.mjs)
 
-# js_tests(LABEL FOLDER [NODE version] [LIBRARIES newest] FILES file...): builds the SDK in sdk/FOLDER, and runs the files.
+# js_tests(LABEL FOLDER [NODE version] [LIBRARIES oldest] FILES file...): builds the SDK in sdk/FOLDER, and runs the files.
 function(js_tests label folder)
   cmake_parse_arguments(ARG "" "NODE;LIBRARIES" FILES ${ARGN})
   set(build ${CMAKE_BINARY_DIR}/sdk/${folder})
@@ -24,6 +23,6 @@ function(js_tests label folder)
 endfunction()
 
 js_tests(sdk js FILES ${files})
-js_tests(sdk_oldest js_oldest NODE 18 FILES ${files})
-js_tests(sdk_newest js_newest NODE 26.10.0 LIBRARIES newest FILES ${files} next_test.mjs)
-set_tests_properties("sdk_newest js only: next" PROPERTIES RESOURCE_LOCK sdk_package COST 20)
+set_tests_properties("sdk js only: next" PROPERTIES LABELS sdk_newest RESOURCE_LOCK sdk_package COST 20)
+list(REMOVE_ITEM files next_test.mjs)
+js_tests(sdk_oldest js_oldest NODE 18 LIBRARIES oldest FILES ${files})

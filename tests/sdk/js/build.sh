@@ -1,14 +1,14 @@
 #!/bin/sh
-# Usage: build.sh DIRECTORY [newest]
+# Usage: build.sh DIRECTORY [oldest]
 # Packs the SDK, and installs the packed file in an application that contains the adapter, the tests and the example.
-# With "newest", the libraries are those of the folder newest, which need a recent Node.js.
+# With "oldest", the libraries are those of the folder oldest, which support Node.js 18.
 #   DIRECTORY/tools    the development dependencies
 #   DIRECTORY/mocks    the libraries that the tests combine with the SDK
 #   DIRECTORY/package  a copy of client/js, with the compiler's output and the packed file
 #   DIRECTORY/app      the application
 set -eu
 root=$(cd "$(dirname "$0")/../../.." && pwd)
-mkdir -p "${1:?usage: build.sh DIRECTORY [newest]}"
+mkdir -p "${1:?usage: build.sh DIRECTORY [oldest]}"
 cd "$1"
 export npm_config_update_notifier=false npm_config_loglevel=warn
 

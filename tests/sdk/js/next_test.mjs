@@ -1,4 +1,4 @@
-// A production build of a Next.js application, whose layers share one client. It needs `build.sh DIR newest`.
+// A production build of a Next.js application, whose layers share one client.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";

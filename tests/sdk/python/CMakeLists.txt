@@ -20,11 +20,9 @@ endfunction()
 holdfast_python_libraries(sdk current)
 holdfast_python_libraries(sdk_oldest oldest)
 holdfast_python_libraries(sdk_oldest oldest-httpx2)
-holdfast_python_libraries(sdk_newest newest)
 
 set(files package fork lifetime interrupts safety interface misuse failures sharing renewals timing lock_timing ownership
     web_servers recipes decorator failure_reasons routing search starts transports frozen_time)
 holdfast_python_sdk_tests(sdk current "sdk python only" ${files} frameworks types)
 holdfast_python_sdk_tests(sdk_oldest oldest "sdk_oldest python only" ${files})
 holdfast_python_sdk_tests(sdk_oldest oldest-httpx2 "sdk_oldest python httpx2" transports)
-holdfast_python_sdk_tests(sdk_newest newest "sdk_newest python only" ${files} frameworks)

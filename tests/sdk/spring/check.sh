@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.."
 build=$(realpath -m "${SDK_SPRING_BUILD:-build/sdk/spring}")/$check-$boot-$java
 case $boot in
   3) boot=3.5.16 cloud=2025.0.0 ;;
-  *) boot=4.2.0 cloud=2026.0.0 ;;
+  *) boot=4.2.1 cloud=2026.0.1 ;;
 esac
 
 maven() {
