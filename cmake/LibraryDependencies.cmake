@@ -25,6 +25,19 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   holdfast_report_requirements()
 endif()
 
+# A libstdc++ that was configured for an old C library, such as conda-forge's, times the waits of a condition variable
+# by the wall clock. Setting that clock back would then delay every timeout, including a holder's.
+include(CheckCXXSourceCompiles)
+check_cxx_source_compiles([[
+  #include <condition_variable>
+  #if !defined(__GLIBCXX__) || defined(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT)
+  #error The waits need no correction.
+  #endif
+  int main() { return sizeof(&pthread_cond_clockwait); }]] HOLDFAST_WAITS_USE_WALL_CLOCK)
+if(HOLDFAST_WAITS_USE_WALL_CLOCK)
+  add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
+endif()
+
 # asio in separate-compilation mode: net/asio.cc alone holds its implementation. Untold, it finds out in each file anew
 # whether there is an aligned_alloc, by what that file has included before: some would allocate by it what others delete.
 add_library(holdfast_asio INTERFACE)
