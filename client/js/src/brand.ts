@@ -12,7 +12,8 @@ export function brand(type: { readonly prototype: object }, name: string): void 
     value(this: unknown, value: unknown): boolean {
       // An application's subclass inherits this method, and must not match its siblings.
       if (this !== type) return Function.prototype[Symbol.hasInstance].call(this, value);
-      return typeof value === "object" && value !== null && mark in Object(Object.getPrototypeOf(value));
+      if (typeof value !== "object" || value === null) return false;
+      return mark in (Object(Object.getPrototypeOf(value)) as object);
     },
   });
 }

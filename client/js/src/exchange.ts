@@ -32,7 +32,7 @@ export class Exchange {
   #cancelConnectTimer = ignore;
   #response: IncomingMessage | undefined;
   #chunks: AsyncIterator<string, undefined> | undefined;
-  #error: Error | undefined;
+  #error: NodeJS.ErrnoException | undefined;
   #connectingSince: number | undefined;
   #isSent = false;
 
@@ -56,7 +56,7 @@ export class Exchange {
 
   /** The code of the system or TLS error that ended the exchange. */
   get errorCode(): string | undefined {
-    return (this.#error as NodeJS.ErrnoException | undefined)?.code;
+    return this.#error?.code;
   }
 
   /** True if the request was sent, and the limit has ended the exchange. */

@@ -72,6 +72,7 @@ export function createFetch(openResolver: OpenResolver, options: FetchOptions): 
       request.body?.cancel(error).catch(ignore);
       request.signal.throwIfAborted();
       if (error instanceof TypeError && error.message === "fetch failed") throw error;
+      // eslint-disable-next-line preserve-caught-error -- callers expect the system's error as the cause
       throw new TypeError("fetch failed", { cause: error instanceof AttemptFailure ? error.cause : error });
     }
   };

@@ -72,7 +72,8 @@ function receiveHeader(outgoing: Outgoing, destination: Destination, instance: T
       if (!isSettled && outcome) record(outcome);
       isSettled = true;
       stopWaiting();
-      reject(error as Error);
+      // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- any reason of a signal
+      reject(error);
       request.destroy();
     };
     const failInStage = (error: NodeJS.ErrnoException): void => {

@@ -1,3 +1,4 @@
+/// <reference types="node" preserve="true" />
 export type { CampaignOptions, LockOptions } from "./acquire.js";
 export { Client, type DeleteOptions, type PutOptions, type WatchOptions } from "./client.js";
 export { type Leader, Leadership } from "./election.js";

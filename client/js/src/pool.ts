@@ -48,7 +48,7 @@ export class Pool {
     }
     const timeout = pauseMs + OPTIONS.renewals.timeout;
     for (const agent of this.#agents.values()) {
-      (agent as https.Agent).options.timeout = timeout;
+      (agent as http.Agent & { options: http.AgentOptions }).options.timeout = timeout;
       for (const socket of idleSockets(agent)) socket.setTimeout(timeout);
     }
     return this;

@@ -1,8 +1,9 @@
+/// <reference types="node" preserve="true" />
 // Lets a program's tests run against a real Holdfast server, and lose a lock on purpose.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { statSync } from "node:fs";
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import { join } from "node:path";
 
 import { Client } from "./client.js";
@@ -48,7 +49,8 @@ export async function startServer(options: ServerOptions = {}): Promise<Server> 
     throw invalid(`${program} was not found or is not executable: install holdfastd in PATH, `
       + "or set HOLDFAST_BIN to the program or its directory");
   }
-  for (const handle of [child, child.stdout as Socket, child.stderr as Socket]) handle.unref();
+  child.unref();
+  for (const pipe of [child.stdout, child.stderr]) if (pipe instanceof Socket) pipe.unref();
   let output = "";
   let log = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => log += text);
