@@ -17,7 +17,7 @@ export default typescript.config(
   {
     files: ["console/src/**/*.{ts,tsx}"],
     extends: [typescript.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { project: "console/tsconfig.json" } },
+    languageOptions: { parserOptions: { project: "tsconfig.json", tsconfigRootDir: import.meta.dirname } },
     rules: {
       eqeqeq: "error",
       "no-restricted-syntax": [

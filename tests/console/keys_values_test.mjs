@@ -85,9 +85,10 @@ test("the shown commands write and delete the same bytes, and keep the lease", a
 });
 
 test("large values are shown in part, compared in bounded time and passed in a file", async (t) => {
-  const lines = (name) => Array.from({ length: 50_000 }, (_, i) => `${name} ${i}\n`).join("");
-  await put(cluster, "large/lines", lines("old"));
-  await put(cluster, "large/lines", lines("new"));
+  // Matching the same lines in the reverse order takes quadratic time.
+  const lines = Array.from({ length: 50_000 }, (_, i) => `line ${i}\n`);
+  await put(cluster, "large/lines", lines.join(""));
+  await put(cluster, "large/lines", lines.toReversed().join(""));
   const page = await openPage(t, cluster, "#/keys/large/lines?tab=history");
   await page.getByText("The values differ too much").waitFor();
   await page.getByText("Only the start of the diff is shown.").waitFor();

@@ -112,7 +112,7 @@ export function History({ name, current, search }: HistoryProps) {
 
 /** Finds a change on the page or in the cluster. Returns undefined while it loads, and null if it is gone. */
 function useChange(name: Key, revision: string | undefined, page: Change[] = []): Change | null | undefined {
-  const known = useRef<Change>();
+  const known = useRef<Change | undefined>(undefined);
   known.current = [known.current, ...page].find((change) => change && String(change.revision) === revision);
   const missing = known.current ? undefined : revision;
   const { data } = useLive(

@@ -30,7 +30,7 @@ export function SearchResults({ text, folder, home, selection, query }: SearchPr
   const pages = usePages();
   const [partial, setPartial] = useState<Found>();
   // Reconnections also start a load, and must not repeat an expensive search.
-  const expensive = useRef<Found>();
+  const expensive = useRef<Found | undefined>(undefined);
   const live = useLive(
     async (signal) => {
       if (expensive.current?.cursor === pages.cursor) return expensive.current;
