@@ -17,7 +17,7 @@ export default typescript.config(
   {
     files: ["console/src/**/*.{ts,tsx}"],
     extends: [typescript.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { project: "tsconfig.json", tsconfigRootDir: import.meta.dirname } },
+    languageOptions: { parserOptions: { project: "console/tsconfig.json", tsconfigRootDir: process.cwd() } },
     rules: {
       eqeqeq: "error",
       "no-restricted-syntax": [
