@@ -2,7 +2,7 @@
 import pathlib
 import re
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Collection
 
 from workspace import TREE, ReleaseError, Workspace, copy, run, write
 
@@ -35,25 +35,42 @@ def loader(program: pathlib.Path) -> pathlib.Path:
     return pathlib.Path(re.findall(r"program interpreter: (.*)\]", run("readelf", "--program-headers", program))[0])
 
 
-def shared_libraries(*programs: pathlib.Path) -> set[pathlib.Path]:
-    """Returns: the direct and indirect dependencies, except the loader. Each file name is the name that the loader looks for."""
+def dpkg_path(file: pathlib.Path) -> str:
+    return str(file.resolve()).removeprefix("/usr")
+
+
+def owners(files: Collection[pathlib.Path]) -> dict[str, str]:
+    """Returns: the package of each file that has one, by the file's dpkg_path()."""
+    # /lib is a link to /usr/lib. dpkg knows each file by only one of its two paths, and reports an error for the other.
+    paths = [prefix + dpkg_path(file) for file in files for prefix in ("", "/usr")]
+    listing = subprocess.run(["dpkg-query", "--search", *paths], capture_output=True, text=True, check=False).stdout
+    return {path.removeprefix("/usr"): package for package, path in re.findall(r"^(\S+): (/.*)", listing, re.M)}
+
+
+def packaged_version(library: pathlib.Path) -> pathlib.Path:
+    """Returns: Debian's file of the library, even if ldconfig has pointed the link at a newer version that is not from Debian."""
+    versions = sorted(file for file in library.parent.glob(f"{library.name}.*") if not file.is_symlink())
+    if len(versions) < 2:
+        return library
+    owned = owners(versions)
+    return next((file for file in (library, *versions) if dpkg_path(file) in owned), library)
+
+
+def shared_libraries(*programs: pathlib.Path) -> dict[pathlib.Path, pathlib.Path]:
+    """Returns: the direct and indirect dependencies, except the loader. A key is the path that the loader opens, and a value its file."""
     # The loader might otherwise prefer the C++ library of a compiler that is not from Debian.
     multiarch = run("dpkg-architecture", "--query", "DEB_HOST_MULTIARCH").strip()
     listing = run("ldd", *programs, LD_LIBRARY_PATH=f"/lib/{multiarch}", LD_PRELOAD="")
     if missing := sorted(set(re.findall(r"(\S+) => not found", listing))):
         raise ReleaseError(f"the programs need {', '.join(missing)}, which this machine lacks. Run scripts/deps and build again.")
-    return {pathlib.Path(path) for path in re.findall(r"=> (/.*) \(0x", listing)}
+    return {path: packaged_version(path) for path in map(pathlib.Path, re.findall(r"=> (/.*) \(0x", listing))}
 
 
-def owning_packages(files: Iterable[pathlib.Path]) -> set[str]:
-    # /lib is a link to /usr/lib. dpkg knows each file by only one of its two paths, and reports an error for the other.
-    paths = {str(file.resolve()).removeprefix("/usr") for file in files}
-    listing = subprocess.run(["dpkg-query", "--search", *paths, *(f"/usr{path}" for path in paths)], capture_output=True, text=True,
-                             check=False).stdout
-    owners = {path.removeprefix("/usr"): package for package, path in re.findall(r"^(\S+): (/.*)", listing, re.M)}
-    if unknown := sorted(paths - owners.keys()):
+def owning_packages(files: Collection[pathlib.Path]) -> set[str]:
+    packages = owners(files)
+    if unknown := sorted(set(map(dpkg_path, files)) - packages.keys()):
         raise ReleaseError(f"no Debian package contains {', '.join(unknown)}, so the licence is unknown. Build with Debian's libraries.")
-    return set(owners.values())
+    return set(packages.values())
 
 
 def copy_licenses(workspace: Workspace, packages: set[str], destination: pathlib.Path) -> None:

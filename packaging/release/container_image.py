@@ -31,10 +31,10 @@ def add_programs(workspace: Workspace, root: pathlib.Path) -> set[str]:
     # Exec checks and templates need sh, and kubectl cp needs tar.
     for command in set(run(BUSYBOX, "--list").split()) - {"busybox"}:
         (root / "usr/bin" / command).symlink_to("busybox")
-    files = {BUSYBOX, loader(programs[0]), *shared_libraries(*programs, BUSYBOX)}
-    for file in files:
-        copy(file, root / file.relative_to("/"))
-    return owning_packages(files)
+    files = {file: file for file in (BUSYBOX, loader(programs[0]))} | shared_libraries(*programs, BUSYBOX)
+    for path, file in files.items():
+        copy(file, root / path.relative_to("/"))
+    return owning_packages(files.values())
 
 
 def add_certificates(root: pathlib.Path) -> None:

@@ -1,6 +1,6 @@
 """The tarball for any Linux distribution. packaging/portable/README.md explains its layout."""
 from bundled import architecture, copy_licenses, copy_stripped, loader, owning_packages, shared_libraries
-from workspace import TREE, Workspace, copy, copy_source, pack
+from workspace import TREE, Workspace, copy, copy_source, pack, run
 
 
 def build_tarball(workspace: Workspace) -> None:
@@ -14,9 +14,10 @@ def build_tarball(workspace: Workspace) -> None:
     copy(loader(server), top / "lib/loader/holdfastd")
     (top / "lib/loader/etcd").symlink_to("holdfastd")
     libraries = shared_libraries(server)
-    for library in libraries:
-        copy(library, top / "lib" / library.name)
-    copy_licenses(workspace, owning_packages(libraries), top / "licenses")
+    for library, file in libraries.items():
+        copy(file, top / "lib" / library.name)
+    run(top / "bin/holdfastd", "--version")  # fails if the build needs newer libraries than Debian's
+    copy_licenses(workspace, owning_packages(libraries.values()), top / "licenses")
 
     # The manual keeps the layout of the repository, because its pages link to each other by relative paths.
     copy_source("docs", top / "docs")
