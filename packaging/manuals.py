@@ -89,7 +89,7 @@ def main() -> None:
         name, page = "-".join(words), read_help(printed(programs / words[0], *words[1:], "--help"))
         path = output / f"man{number}" / f"{name}.{number}.gz"
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(gzip.compress(man_page(name, number, version, page, others).encode(), mtime=0))
+        path.write_bytes(gzip.compress(man_page(name, number, version, page, others).encode(), compresslevel=9, mtime=0))
         return page
 
     def write_pages(words: list[str]) -> None:
