@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/lifetime.h"
+#include "raft/quorum.h"
 #include "tests/sim/member.h"
 #include "tests/sim/passed_calls.h"
 #include "tests/sim/service.h"
@@ -192,6 +193,12 @@ class Member::Process final : public node::Loop,
       // The checker compares every state with the oracle's, so this one is as it should be.
       member.verdict_.fail(Invariant::kStateMachineSafety,
                            member.name() + ": gives up a state that is right");
+    };
+    options.outdated = [&member](const Error& error) {
+      // The feature level can rise in the entry after a removal, and the removed member may still receive it.
+      if (raft::is_member(member.logged_membership(), member.id()))
+        member.verdict_.fail(Invariant::kStateMachineSafety, member.name() + ": " + error.message);
+      member.exit_and_restart("outdated");
     };
     options.diverged = [&member](const Error&) { member.exit_and_restart("diverged"); };
     options.unrepairable = [&member](const Error&) { member.exit_and_restart("unrepairable"); };
