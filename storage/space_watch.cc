@@ -45,15 +45,17 @@ Result<std::unique_ptr<SpaceWatch>> SpaceWatch::open(SpaceOptions options) {
 
 void SpaceWatch::look() {
   if (std::exchange(is_reserve_lent_, false) && left_ > DiskSpace::kReserve) hold_back(reserve_);
-  if (reserve_wanted_.exchange(false, std::memory_order_relaxed) && give_up_reserve()) return;
+  const bool is_reserve_wanted = reserve_wanted_.load(std::memory_order_relaxed);
+  if (is_reserve_wanted && give_up_reserve()) return;
   const std::uint64_t free_bytes = options_.files->free_bytes(options_.directory);
-  set(space_with(free_bytes), free_bytes);
+  set(space_with(free_bytes, is_reserve_wanted), free_bytes);
 }
 
 /// Holds back what is not held back, where there is room for it.
-DiskSpace SpaceWatch::space_with(std::uint64_t free_bytes) {
+DiskSpace SpaceWatch::space_with(std::uint64_t free_bytes, bool is_reserve_wanted) {
   for (const auto& [file, without] :
        {std::pair(&ballast_, DiskSpace::kNone), std::pair(&reserve_, DiskSpace::kReserve)}) {
+    if (file == &reserve_ && is_reserve_wanted) return without;
     if (file->is_there || file->bytes == 0) continue;
     // It must not be what makes space low; but once writes have failed, it is what is wanted first.
     const bool has_room = free_bytes >= file->bytes + (left_ <= without ? file->bytes : enough_bytes());

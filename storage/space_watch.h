@@ -72,12 +72,17 @@ class SpaceWatch {
   /// A write of a checkpoint met one: space is low from the next look() on, until there was room for it.
   /// Nothing is given up.
   void report_full() { checkpoint_waits_.store(true, std::memory_order_relaxed); }
-  /// What is to make room met one: the next look() gives up the reserve for it.
-  void want_reserve() { reserve_wanted_.store(true, std::memory_order_relaxed); }
   void report_room() { checkpoint_waits_.store(false, std::memory_order_relaxed); }
+  /// Whether a cleanup needs the reserve. The next look() gives up the reserve, and no look() restores it
+  /// until the cleanup withdraws its request, because the cleanup retries only after a pause.
+  void want_reserve(bool is_wanted) { reserve_wanted_.store(is_wanted, std::memory_order_relaxed); }
+  /// Like has_free(), but a reserve that was given up for a cleanup does not count as free.
+  bool has_free_without_reserve(std::uint64_t bytes) const noexcept {
+    return has_free(bytes + (reserve_wanted_.load(std::memory_order_relaxed) ? reserve_.bytes : 0));
+  }
   /// The next look() has something to tell. Thread: the log's.
   bool has_news() const {
-    return reserve_wanted_.load(std::memory_order_relaxed) ||
+    return (reserve_.is_there && reserve_wanted_.load(std::memory_order_relaxed)) ||
            (left_ == raft::DiskSpace::kEnough && checkpoint_waits_.load(std::memory_order_relaxed));
   }
 
@@ -91,7 +96,7 @@ class SpaceWatch {
   bool give_up(HeldBack& file);
   bool hold_back(HeldBack& file);
   std::uint64_t enough_bytes() const { return node::Space::enough_bytes(options_.threshold_bytes); }
-  raft::DiskSpace space_with(std::uint64_t free_bytes);
+  raft::DiskSpace space_with(std::uint64_t free_bytes, bool is_reserve_wanted);
   void set(raft::DiskSpace left, std::uint64_t free_bytes);
 
   SpaceOptions options_;  // constant after construction

@@ -263,6 +263,7 @@ void SqliteCheckpointStore::roll_back() {
 /// The checkpoint is durable, or will not be written.
 void SqliteCheckpointStore::forget_attempts() {
   is_stalled_ = false;
+  cleanup_needs_reserve_ = false;
   priority_ = Priority::kNormal;
   growth_bytes_ = 0;
 }
@@ -374,8 +375,8 @@ bool SqliteCheckpointStore::met_full_disk() {
   options_.space->report_full();
   on_.copies.give_way();
   const bool is_emptied = checkpoint_wal(WalCheckpoint::kTruncate);
-  if (priority_ == Priority::kHigh && (!is_emptied || !options_.space->has_free(3 * kWalStepBytes)))
-    options_.space->want_reserve();
+  cleanup_needs_reserve_ = priority_ == Priority::kHigh &&
+                           (!is_emptied || !options_.space->has_free_without_reserve(3 * kWalStepBytes));
   is_stalled_ = !steps_.empty();
   return true;
 }
@@ -389,6 +390,8 @@ Maintenance SqliteCheckpointStore::tidy() {
     awaits_retry_ = false;
     advance();
   }
+  if (options_.space != nullptr)
+    options_.space->want_reserve(cleanup_needs_reserve_ || maintenance_needs_reserve_);
   checkpoint_wal_if_due(maintained);
   verify_if_due();
   has_more_ =
@@ -423,6 +426,7 @@ void SqliteCheckpointStore::verify_if_due() {
 
 /// Between two checkpoints, and not while somebody reads the file: all would gather in the write-ahead log.
 Maintenance SqliteCheckpointStore::maintain() {
+  const bool needed_reserve = std::exchange(maintenance_needs_reserve_, false);
   if (on_.checkpoint->in_transaction() || on_.copies.holds_file() || is_unwritable_) return Maintenance::kAll;
   makes_room_ = true;
   Maintenance left = Maintenance::kPollLater;
@@ -439,13 +443,14 @@ Maintenance SqliteCheckpointStore::maintain() {
     if (on_.checkpoint->wal_frames() > 0 && checkpoint_wal(WalCheckpoint::kPassive)) {
       left = Maintenance::kMoreNow;
     } else {
-      options_.space->want_reserve();
+      maintenance_needs_reserve_ = true;
     }
   } catch (const StorageFailure& failure) {
     if (!failure.is_damage()) throw;
     met_damage(failure.to_error());
   }
   makes_room_ = false;
+  maintenance_needs_reserve_ |= needed_reserve && left == Maintenance::kMoreNow;
   return left;
 }
 

@@ -211,6 +211,8 @@ class SqliteCheckpointStore final : public node::CheckpointStore, private Worker
   bool was_awaited_ = false;  // the last complete verification was
   CheckpointMaintenance maintenance_;
   bool makes_room_ = false;  // what it writes makes some
+  bool cleanup_needs_reserve_ = false;
+  bool maintenance_needs_reserve_ = false;
 
   // The loop's. Owners: this, and the task that ends a replacement.
   std::shared_ptr<bool> replacing_ = std::make_shared<bool>(false);

@@ -237,7 +237,12 @@ Maintenance SqliteLogStore::tidy() {
 }
 
 void SqliteLogStore::checkpoint_wal_if_due() {
-  if (database_.wal_bytes() < checkpoint_at_ || !checkpoint_wal(WalCheckpoint::kPassive)) return;
+  // A WAL checkpoint can grow the database file by the size of the write-ahead log. If the write-ahead log
+  // took that space first, it could never be reused.
+  const std::size_t bytes = database_.wal_bytes();
+  const bool is_space_running_out =
+      options_.space != nullptr && options_.space->is_short() && !options_.space->has_free(2 * bytes);
+  if ((bytes < checkpoint_at_ && !is_space_running_out) || !checkpoint_wal(WalCheckpoint::kPassive)) return;
   checkpoint_at_ = random_.between(options_.wal_checkpoint_bytes / 2, options_.wal_checkpoint_bytes);
   count_use();
 }

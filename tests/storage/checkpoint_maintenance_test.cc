@@ -220,3 +220,21 @@ TEST_CASE("history is removed on a full disk, with what is held back, though a c
   CHECK(store.here.holds_back(kReserveFile));
   CHECK(store.here.left() != raft::DiskSpace::kReserve);
 }
+
+// The log's thread checks the space more often than a cleanup retries. Under a quota, much space seems to be
+// free, so the second check restored the reserve that the first check had given up.
+TEST_CASE("the reserve is not restored before the removal of history has used it") {
+  CheckpointByHand store(80 * kMiB, 2 * kMiB);
+  store.write({kEpoch}, 400, 60'000);
+  store.rest();
+  store.here.disk.make_it_a_quota();
+  store.here.disk.take_what_is_free();
+  store.checkpoints->drop_history(Revision(300));
+  for (int second = 0; second < 10; ++second) {
+    store.work();
+    store.here.space->look();
+    store.here.space->look();
+  }
+  CHECK(store.history().size() == 101);
+  CHECK(store.here.holds_back(kReserveFile));
+}

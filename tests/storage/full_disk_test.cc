@@ -259,6 +259,30 @@ TEST_CASE("a full disk does not keep the log from a checkpoint, which makes room
   CHECK(log.wal_bytes() < 10 * kLogPageBytes);
 }
 
+// Every commit adds whole pages to the write-ahead log, which filled the disk long before a WAL checkpoint
+// was due. The database file could then not grow, so the write-ahead log could not be reused.
+TEST_CASE("the write-ahead log does not take the space that its WAL checkpoint needs") {
+  Watched here(4);
+  here.disk.set_capacity(80 * kMiB);
+  here.watch(kMiB, 0);
+  ByHand* hand = nullptr;
+  LogStoreOptions options = here.log_options();
+  options.runner = [&] { return std::make_unique<ByHand>(hand); };
+  auto log = *SqliteLogStore::open(std::move(options));
+  log->start();
+  here.disk.set_capacity(here.disk.used_bytes() + kMiB / 2);
+  here.space->look();
+  std::uint64_t durable = 0;
+  for (std::uint64_t index = 1; index <= 500; ++index) {
+    log->write(std::nullopt, large(index, 200), [&durable, index] { durable = index; });
+    hand->turn();
+    here.loop.run_ready();
+  }
+  CHECK(durable == 500);
+  CHECK(here.left() == DiskSpace::kLow);
+  log->stop();
+}
+
 TEST_CASE("a checkpoint that met a full disk is written again, and history is read meanwhile") {
   Watched here(4);
   here.disk.set_capacity(400'000);

@@ -121,6 +121,26 @@ TEST_CASE("a member with an unwritable checkpoint is recovered if it becomes the
   CHECK((result.failure ? result.failure->what : "") == "");
 }
 
+// n5 supported level 11 and removed itself. The next entry raised the feature level to 14.
+TEST_CASE("a removed member of an older version may exit when the feature level rises") {
+  const WorldResult result = run(7000870501077);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
+// Every member gave up its reserve for a cleanup, and restored the reserve before the cleanup retried. Each
+// time, the leader transferred leadership to a member with more space, which restarted the TTL of every
+// lease.
+TEST_CASE("leases expire while the cleanups of all members wait for space") {
+  const WorldResult result = run(7000870502876);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
+// The write-ahead logs of n2 and n3 took all free space and the reserve, so no WAL checkpoint could succeed.
+TEST_CASE("leases expire on a low disk whose log has not had a WAL checkpoint yet") {
+  const WorldResult result = run(7000870508084);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
 /// The first failure among some seeds whose worlds have that bug in their disks or clients.
 template <typename Break>
 Failure first_failure(std::uint64_t seeds, Break break_it) {
