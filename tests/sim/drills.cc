@@ -134,9 +134,17 @@ void World::withhold_room(Member& member) {
   member.start();
   const std::uint64_t incarnation = member.incarnation();
   run_for(std::chrono::seconds(3));
+  // A leader with a short log may have to copy its checkpoint for another follower.
+  bool is_copy_for_another = false;
   const auto is_disturbed = [&] {
+    if (const Member* const leader = leader_of(members_)) {
+      for (const raft::FollowerStatus& follower : leader->node()->followers())
+        is_copy_for_another |= follower.id != member.id() && follower.pace == raft::Pace::kNeedsSnapshot;
+    }
+    const bool has_copy =
+        std::ranges::any_of(members_, [](const auto& each) { return each->disk().has_snapshot_copy(); });
     return !member.up() || member.incarnation() != incarnation || disk.received_bytes() > 0 ||
-           std::ranges::any_of(members_, [](const auto& each) { return each->disk().has_snapshot_copy(); });
+           (has_copy && !is_copy_for_another);
   };
   if (run_until(2 * patience, is_disturbed))
     verdict_.fail(Invariant::kProgress,

@@ -190,6 +190,12 @@ bool Member::has_lost_files() const { return process_ && process_->has_lost_file
 void Member::stop() {
   if (!process_ || process_->paused) return;
   verdict_.trace("stop", name());
+  // Like the server, the process abandons a last checkpoint that takes too long.
+  schedule_.after(std::chrono::seconds(4), [this, incarnation = incarnation_] {
+    if (incarnation != incarnation_ || !process_) return;
+    crash();
+    start_again();
+  });
   run([this] {
     process_->node().stop([this, incarnation = incarnation_] {
       // Not from within its own call.

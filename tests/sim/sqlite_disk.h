@@ -44,6 +44,7 @@ class SqliteDisk final : public Disk {
   void visit_history(Revision from, node::CheckpointStore::Visit visit, Callback<void()> done) override;
   void drop_history(Revision first) override;
   std::uint64_t room_bytes() const override { return stores_.checkpoint->room_bytes(); }
+  std::uint64_t checkpoint_file_bytes() const override { return stores_.checkpoint->file_bytes(); }
   void set_checkpoint_priority(node::CheckpointStore::Priority priority) override {
     stores_.checkpoint->set_priority(priority);
   }

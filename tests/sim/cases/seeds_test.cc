@@ -141,6 +141,30 @@ TEST_CASE("leases expire on a low disk whose log has not had a WAL checkpoint ye
   CHECK((result.failure ? result.failure->what : "") == "");
 }
 
+// The leader copied its checkpoint for n5, which had fallen behind a short log, while n3 had no room.
+TEST_CASE("a follower receives a snapshot while another follower has no room for one") {
+  const WorldResult result = run(3000910800283);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
+WorldResult run_on_sqlite(std::uint64_t seed) {
+  WorldOptions options = draw_options(seed);
+  options.disk.sqlite = true;
+  return World(seed, options).run();
+}
+
+// n2 was stopping, and its last checkpoint did not fit. It was elected meanwhile, and expired no lease.
+TEST_CASE("a member exits even if its last checkpoint never finishes") {
+  const WorldResult result = run_on_sqlite(910800026);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
+// The leader did not know the size of its checkpoint, so it ignored the follower's reports of its room.
+TEST_CASE("a snapshot is sent soon after the follower has room for it") {
+  const WorldResult result = run_on_sqlite(910800356);
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
 /// The first failure among some seeds whose worlds have that bug in their disks or clients.
 template <typename Break>
 Failure first_failure(std::uint64_t seeds, Break break_it) {
