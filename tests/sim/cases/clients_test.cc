@@ -24,5 +24,13 @@ TEST_CASE("the client protocol survives late duplicates, slow links, restores an
     CHECK(figures[static_cast<std::size_t>(figure)] >= kWorlds / 200 * 5);
 }
 
+// locker2 reused the lease of its outer hold for the lock that the nested request was waiting for. The
+// simulated application then waited for that request, which deadlocked.
+TEST_CASE("a later hold under the same lease does not wait for a nested request") {
+  constexpr std::uint64_t kSeed = 5000910800590;
+  const WorldResult result = World(kSeed, draw_options(kSeed)).run();
+  CHECK((result.failure ? result.failure->what : "") == "");
+}
+
 }  // namespace
 }  // namespace holdfast::sim

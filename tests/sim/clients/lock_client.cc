@@ -192,7 +192,9 @@ void LockClient::work() {
 }
 
 void LockClient::end_work() {
-  if (inner_ != nullptr && inner_->claim_ && inner_->terms().inside == std::vector{claim_->lease()->id()})
+  // A later hold may reuse the lease, but does not enclose the request.
+  const bool encloses = inner_ != nullptr && inner_->enclosing_token_ == claim_->token();
+  if (encloses && inner_->claim_ && inner_->terms().inside == std::vector{claim_->lease()->id()})
     return line_.after(kRequestPause, in_this_step([this] { end_work(); }));
   random_.chance(20) ? downgrade() : release();
 }
