@@ -3,6 +3,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
 #include <functional>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
@@ -108,7 +109,10 @@ class ServerUnderFire::Impl final {
   void take(net::Protocol spoken, std::string_view bytes) {
     spoken_ = spoken;
     tcp::socket client(loop_.io());
-    client.connect(tcp::endpoint(asio::ip::address_v4::loopback(), listener_->endpoint().port));
+    asio::error_code error;
+    client.connect(tcp::endpoint(asio::ip::address_v4::loopback(), listener_->endpoint().port), error);
+    // libFuzzer's timer can interrupt the call. The kernel still completes the connection.
+    if (error && error != asio::error::interrupted) throw std::system_error(error, "connect");
     client.non_blocking(true);
     asio::error_code ignored;
     asio::write(client, asio::buffer(bytes.data(), bytes.size()), ignored);
