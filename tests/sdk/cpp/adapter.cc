@@ -370,10 +370,10 @@ class Adapter {
     const auto handle = find(request);
     const Settings& settings = handle->settings.value();
     const SettingsSnapshot current = settings.snapshot();
-    const auto rejection = settings.rejection();
     Json result = describe(current);
     result["age_ms"] = settings.age().count();
     result["stale"] = settings.is_stale();
+    const auto rejection = settings.rejection();
     result["rejection"] = rejection ? Json(rejection->message) : Json();
     if (const auto value = current.value<std::int64_t>()) result["value"] = *value;
     return result;

@@ -273,12 +273,13 @@ final class Operations {
     }
 
     private static Message snapshot(Settings settings) {
-        Message result = snapshot(settings.snapshot()).with("age_ms", settings.age().toMillis());
+        Message result = snapshot(settings.snapshot()).with("age_ms", settings.age().toMillis())
+                .with("stale", settings.isStale());
         if (settings instanceof ValidatedSettings<?> validated) {
             result.with("value", validated.value())
                     .with("rejection", validated.rejection().map(Throwable::getMessage).orElse(null));
         }
-        return result.with("stale", settings.isStale());
+        return result;
     }
 
     private static Message snapshot(Snapshot snapshot) {
