@@ -66,6 +66,17 @@ def shared_libraries(*programs: pathlib.Path) -> dict[pathlib.Path, pathlib.Path
     return {path: packaged_version(path) for path in map(pathlib.Path, re.findall(r"=> (/.*) \(0x", listing))}
 
 
+def check_debian_libraries_suffice(program: pathlib.Path) -> None:
+    """A program from another compiler runs on the build machine, but may need a newer C++ library than the release contains."""
+    libraries = ":".join(map(str, shared_libraries(program).values()))
+    try:
+        run(loader(program), "--preload", libraries, program, "--version")
+    except ReleaseError as error:
+        details = str(error).partition("\n")[2]
+        raise ReleaseError(f"{program} does not start with Debian's libraries. "
+                           f"Run scripts/release without --build-dir to build it with Debian's compiler.\n{details}") from error
+
+
 def owning_packages(files: Collection[pathlib.Path]) -> set[str]:
     packages = owners(files)
     if unknown := sorted(set(map(dpkg_path, files)) - packages.keys()):

@@ -10,6 +10,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 
+from bundled import check_debian_libraries_suffice
 from container_image import build_image
 from sdk_packages import build_cpp, build_go, build_java, build_npm, build_python
 from tarball import build_tarball
@@ -89,8 +90,11 @@ def release(artifacts: dict[str, Artifact], build: pathlib.Path | None, output: 
     if any(output.iterdir()):
         raise ReleaseError(f"{output} is not empty. Remove it, or choose another directory with --output.")
     build = build.resolve() if build else install_and_compile(list(artifacts.values()))
-    for program in sorted({program for artifact in artifacts.values() for program in artifact.programs}):
+    programs = sorted({program for artifact in artifacts.values() for program in artifact.programs})
+    for program in programs:
         check_program_version(build / program, version)
+    if "bin/holdfastd" in programs:
+        check_debian_libraries_suffice(build / "bin/holdfastd")
 
     # The output directory stays empty until every artifact is built.
     with tempfile.TemporaryDirectory(prefix="holdfast-release.") as temporary:

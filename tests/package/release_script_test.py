@@ -29,6 +29,16 @@ class Script(unittest.TestCase):
         (self.tree / name).write_text(f"#!/bin/sh\n{body}\n")
         (self.tree / name).chmod(0o755)
 
+    def compile_programs(self, body: str = "", *options: str | pathlib.Path) -> None:
+        """Compiles stand-ins for the programs, which run `body` and print the version."""
+        (self.tree / "build/debian/bin").mkdir(parents=True)
+        source = f'#include <stdio.h>\nint main(void) {{ {body} puts("{VERSION}"); }}'
+        for name in ("holdfast", "holdfastd"):
+            self.compile_c(source, "-o", f"build/debian/bin/{name}", *options)
+
+    def compile_c(self, source: str, *options: str | pathlib.Path) -> None:
+        subprocess.run(["/usr/bin/cc", "-xc", "-", "-xnone", *options], input=source, text=True, cwd=self.tree, check=True)
+
     def release(self, *words: str, status: int = 1, **variables: str) -> str:
         done = subprocess.run([self.tree / "scripts/release", *words], env=os.environ | variables, capture_output=True, text=True,
                               timeout=120, check=False)
@@ -59,10 +69,18 @@ class Script(unittest.TestCase):
         self.assertIn("scripts/build failed", self.release("image"))
 
     def test_a_build_without_the_console_is_rejected_and_leaves_no_files(self) -> None:
-        (self.tree / "build/debian").mkdir(parents=True)
-        (self.tree / "build/debian/bin").symlink_to(BIN)
+        self.compile_programs()
         self.assertIn("must include the web console", self.release("chart", "image"))
         self.assertEqual(list(self.dist.iterdir()), [])
+
+    def test_a_program_that_needs_a_newer_library_than_debians_is_rejected(self) -> None:
+        (self.tree / "versions").write_text("ZLIB_99 { newer; };")
+        self.compile_c("void newer(void) {}", "-shared", "-o", "libz.so.1", "-Wl,-soname,libz.so.1,--version-script,versions")
+        self.compile_programs("void newer(void); newer();", "libz.so.1", f"-Wl,--enable-new-dtags,-rpath,{self.tree}")
+        for name in ("bin/holdfast-static", "packaging/portable/holdfast"):
+            self.write_script(f"build/debian/{name}", f"echo {VERSION}")
+        for artifact in ("debian", "tarball", "image"):
+            self.assertRegex(self.release(artifact), r"does not start with Debian's libraries.*\n.*ZLIB_99")
 
     def test_an_earlier_release_is_not_overwritten(self) -> None:
         self.release("chart", status=0)
