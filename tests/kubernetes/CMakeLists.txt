@@ -2,8 +2,14 @@
 set(Python3_EXECUTABLE /usr/bin/python3)
 
 holdfast_process_tests(kubernetes chart jwt values)
+# The image contains Debian's C++ library, so its programs cannot come from this build, which may use a newer compiler.
+add_test(NAME "kubernetes: build the image"
+         COMMAND sh -c [[rm -rf "$1" && exec "$0" --output "$1" image]]
+                 ${CMAKE_SOURCE_DIR}/scripts/release ${CMAKE_CURRENT_BINARY_DIR}/dist)
+set_tests_properties("kubernetes: build the image" PROPERTIES LABELS kubernetes FIXTURES_SETUP kubernetes_image)
+holdfast_compiler_tests("kubernetes: build the image")
 # The first run also installs Kubernetes.
-set_tests_properties("kubernetes: chart" PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 700)
+set_tests_properties("kubernetes: chart" PROPERTIES TIMEOUT 1500 PROCESSORS 2 COST 700 FIXTURES_REQUIRED kubernetes_image)
 # The test waits ten minutes for a token to expire.
 set(sdk ${CMAKE_BINARY_DIR}/sdk)
 set_tests_properties(

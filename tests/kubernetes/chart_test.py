@@ -18,7 +18,7 @@ from programs import CHART, OLD_CHART, TREE
 from release import MEMBERS, Release, Workload, member_names
 
 sys.path.append(str(TREE / "tests/package"))
-from released_image import build_image  # noqa: E402
+from released_image import unpack_image  # noqa: E402
 
 
 class Chart(unittest.TestCase):
@@ -28,8 +28,8 @@ class Chart(unittest.TestCase):
         cls.rclone = system_program("rclone")
         cls.api = cls.enterClassContext(ControlPlane())
         cls.addClassCleanup(cls.api.disconnect)
-        (cls.api.dir / "image").mkdir()
-        cls.image = Image(build_image(BIN.parent, cls.api.dir / "image").root)
+        [archive] = (BIN.parent / "tests/kubernetes/dist").glob("holdfast-image-*.tar")
+        cls.image = Image(unpack_image(archive, cls.api.dir / "image").root)
 
     def release(self, namespace):
         release = Release(self.api, namespace)

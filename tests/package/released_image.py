@@ -1,4 +1,4 @@
-"""Builds and unpacks the container image of scripts/release, for tests that run its programs."""
+"""Unpacks the container image of scripts/release, for tests that run its programs."""
 import dataclasses
 import json
 import pathlib
@@ -39,11 +39,3 @@ def unpack_image(archive: pathlib.Path, root: pathlib.Path) -> Image:
         for layer in manifest["layers"]:
             subprocess.run(["tar", "-xzp", "-C", root], input=blob(layer), check=True)
         return Image(root, json.loads(blob(manifest["config"]))["config"])
-
-
-def build_image(build: pathlib.Path, directory: pathlib.Path) -> Image:
-    """Builds the image from the programs of the CMake build directory `build`, and unpacks it in `directory`."""
-    subprocess.run([TREE / "scripts/release", "--build-dir", build, "--output", directory / "dist", "image"],
-                   stdout=subprocess.DEVNULL, check=True)
-    [archive] = (directory / "dist").glob("holdfast-image-*.tar")
-    return unpack_image(archive, directory / "root")
