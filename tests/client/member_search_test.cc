@@ -1,4 +1,5 @@
 // A client stays with a member that responds, until another member has proved better.
+#include "client/session/search.h"
 #include "holdfast/callback_client.h"
 #include "tests/catch.h"
 #include "tests/client/manual_time.h"
@@ -14,6 +15,13 @@ struct ThreeMembers : ManualTime {
 
   void partition_all(bool is_partitioned = true) {
     for (int member = 0; member < 3; ++member) service.partition_member(member, is_partitioned);
+  }
+  /// A round starts at a random time, and the connection that it replaces closes after its next probe.
+  void finish_starting_round() {
+    for (int accepted = 0; accepted != service.accepted();) {
+      accepted = service.accepted();
+      clock.advance(session::Search::kProbeInterval);
+    }
   }
   int watches_elsewhere() {
     return service.calls_at(1, "config.watch") + service.calls_at(2, "config.watch");
@@ -35,7 +43,8 @@ TEST_CASE_METHOD(ThreeMembers, "a minute without a leader costs one connection p
   // The shortest pauses allow 19 rounds in the 65 s, and the longest pauses 10.
   CHECK(service.accepted() - 2 <= 19);
   CHECK(service.accepted() - 2 >= 10);
-  CHECK(service.open_connections() <= 4);
+  finish_starting_round();
+  CHECK(service.open_connections() == 4);  // the client's own two, and those of the last two rounds
   CHECK(watches_elsewhere() == 0);
 
   const int accepted = service.accepted();
