@@ -79,7 +79,9 @@ kj::Promise<bool> MemberSearch::start_probing(Channel& channel, const std::strin
                        .then(
                            [this, round, entry](kj::Own<Link> link) {
                              dialing_.erase(entry);
-                             const bool awaits_election = !link->had_leader();
+                             // A late round can start just after an election.
+                             const bool is_late = round != kNoRound && schedule_.is_prolonged();
+                             const bool awaits_election = is_late || !link->had_leader();
                              tasks_.add(keep_probing(kj::mv(link), round, awaits_election));
                              return true;
                            },

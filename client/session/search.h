@@ -46,6 +46,8 @@ class Search {
   /// A request that needs a leader has succeeded, and no member is suspect.
   void reset();
   bool has_started() const { return rounds_ > 0; }
+  /// Whether the search has outlasted its two quick rounds, as it does while no member has a leader.
+  bool is_prolonged() const { return rounds_ > 2; }
 
   /// When to start a round if a member is suspect. kNever if no request has failed since the last round.
   Instant due() const { return has_failure_ ? next_round_at_ : kNever; }

@@ -107,6 +107,22 @@ TEST_CASE_METHOD(ThreeMembers, "a client stays when all members recover together
   CHECK(service.open_connections() == 1);
 }
 
+TEST_CASE_METHOD(ThreeMembers, "a client stays when all members recover as a round starts") {
+  const auto watch = sdk.watch("/", {.prefix = true});
+  REQUIRE(watch);
+  partition_all();
+  clock.advance(10s);
+  // The earlier rounds time out, and the next round's connection waits for its first response.
+  for (const int member : {1, 2}) service.freeze_member(member);
+  clock.advance(4s);
+  const int accepted = service.accepted();
+  REQUIRE(clock.advance_until([&] { return service.accepted() > accepted; }));
+  partition_all(false);
+  for (const int member : {1, 2}) service.freeze_member(member, false);
+  clock.advance(2s);
+  CHECK(watches_elsewhere() == 0);
+}
+
 TEST_CASE_METHOD(ThreeMembers, "a client notices an election between two rounds") {
   const auto watch = sdk.watch("/", {.prefix = true});
   REQUIRE(watch);
