@@ -64,7 +64,8 @@ KeyValue KeyValue::deletion(std::string_view key, Revision at, WallTime time, st
 
 bool operator==(const KeyValue& a, const KeyValue& b) {
   if (!a || !b || a.value_id() == b.value_id()) return a.bytes_ == b.bytes_;
-  return a.with_value(a.value(), 0).bytes_ == b.with_value(b.value(), 0).bytes_;
+  return a.revision() == b.revision() &&  // usually avoids the copies
+         a.with_value(a.value(), 0).bytes_ == b.with_value(b.value(), 0).bytes_;
 }
 
 }  // namespace holdfast::config

@@ -39,8 +39,10 @@ EncodedEvent::EncodedEvent(capnp::InterfaceSchema::Method method_in, std::size_t
       call(method.getContainingInterface().getProto().getId(), method.getOrdinal(),
            capnp::MessageSize{bytes / sizeof(capnp::word) + 64, 0}) {}
 
-std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first) {
-  if (auto in_use = first == 0 ? events.first_call : events.calls[first].lock()) return in_use;
+std::shared_ptr<EncodedEvent> encode_event(const std::shared_ptr<KeyEvents>& batch, std::size_t first) {
+  KeyEvents& events = *batch;
+  if (first == 0 && events.first_call) return {batch, events.first_call.get()};
+  if (auto in_use = first == 0 ? nullptr : events.calls[first].lock()) return in_use;
   std::size_t last = first;
   std::size_t bytes = 0;
   for (; last < events.changes.size(); ++last) {
@@ -53,19 +55,25 @@ std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first)
   auto changes = params.initChanges(static_cast<unsigned>(last - first));
   // A change contains its previous value only if the watcher asked for it.
   for (unsigned i = 0; i < changes.size(); ++i) write_change(events.changes[first + i], changes[i]);
-  if (first == 0) return events.first_call = std::move(event);
+  if (first == 0) {
+    events.first_call = std::move(event);
+    return {batch, events.first_call.get()};
+  }
+  event->batch = batch;
   events.calls[first] = event;
   return event;
 }
 
-std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events) {
-  if (events.call) return events.call;
+std::shared_ptr<EncodedEvent> encode_event(const std::shared_ptr<InstanceEvents>& batch) {
+  InstanceEvents& events = *batch;
+  if (events.call) return {batch, events.call.get()};
   auto event = changes_event<schema::Registry::Watcher>(events.bytes());
   auto params = event->call.params().initAs<schema::Registry::Watcher::ChangesParams>();
   auto changes = params.initChanges(static_cast<unsigned>(events.changes.size()));
   for (unsigned i = 0; i < changes.size(); ++i) write_instance_change(events.changes[i], changes[i]);
   write_texts(events.lost, params.initLost(static_cast<unsigned>(events.lost.size())));
-  return events.call = std::move(event);
+  events.call = std::move(event);
+  return {batch, events.call.get()};
 }
 
 std::shared_ptr<EncodedEvent> encode_ended(capnp::InterfaceSchema watcher, const Error& error) {

@@ -22,12 +22,14 @@ struct EncodedEvent {
   const std::size_t bytes;  ///< an estimate
   net::SharedCall call;
   std::map<unsigned, SharedText> json_lists;  ///< for watchers over HTTP, by the list's pointer index
+  std::shared_ptr<KeyEvents> batch;           ///< null if the batch owns this event
 };
 
-/// Config.Watcher.changes, with as many changes from index `first` on as fit in one message.
-std::shared_ptr<EncodedEvent> encode_event(KeyEvents& events, std::size_t first);
-/// Registry.Watcher.changes.
-std::shared_ptr<EncodedEvent> encode_event(InstanceEvents& events);
+/// Config.Watcher.changes, with as many changes from index `first` on as fit in one message. The result
+/// keeps its batch alive, so that the cache finds the batch as long as any watcher is sending a part of it.
+std::shared_ptr<EncodedEvent> encode_event(const std::shared_ptr<KeyEvents>& batch, std::size_t first);
+/// Registry.Watcher.changes. The result keeps its batch alive.
+std::shared_ptr<EncodedEvent> encode_event(const std::shared_ptr<InstanceEvents>& batch);
 /// The method `ended` of either Watcher interface.
 std::shared_ptr<EncodedEvent> encode_ended(capnp::InterfaceSchema watcher, const Error& error);
 

@@ -48,7 +48,7 @@ class KeysFeed final : public WatchFeed {
   /// As many of the batch's changes as fit in one message. If the event ends inside a revision, the client
   /// must resume from that revision.
   std::shared_ptr<EncodedEvent> next_of_batch(ProtocolContext& context) {
-    auto event = encode_event(*events_, sent_of_batch_);
+    auto event = encode_event(events_, sent_of_batch_);
     auto params = event->call.params().getAs<schema::Config::Watcher::ChangesParams>();
     sent_of_batch_ += params.getChanges().size();
     const auto& changes = events_->changes;
@@ -85,7 +85,7 @@ class InstancesFeed final : public WatchFeed {
     // A service without instances also gets a first event.
     if (batch.changes.empty() && !lost_changed && (sent_complete_ || !batch.complete)) return nullptr;
     auto event =
-        encode_event(*context.instance_events.share({std::move(batch.changes), std::move(batch.lost)}));
+        encode_event(context.instance_events.share({std::move(batch.changes), std::move(batch.lost)}));
     auto params = event->call.params().getAs<schema::Registry::Watcher::ChangesParams>();
     params.setRevision(batch.revision.value());
     params.setComplete(batch.complete);

@@ -14,9 +14,9 @@ namespace holdfast::rpc {
 class EventShare {
  public:
   EventShare() = default;
-  /// An event is in memory twice: as its changes, which take `change_bytes`, and encoded.
-  EventShare(const std::shared_ptr<const void>& event, std::size_t change_bytes)
-      : event_(event), event_bytes_(std::min(2 * change_bytes, kMaxChargedBytes)) {}
+  /// An event is in memory as its changes, which take `change_bytes`, and in each of its `encodings`.
+  EventShare(const std::shared_ptr<const void>& event, std::size_t change_bytes, std::size_t encodings = 1)
+      : event_(event), event_bytes_(std::min((1 + encodings) * change_bytes, kMaxChargedBytes)) {}
 
   std::size_t bytes() const {
     const auto streams = std::max(event_.use_count() - 1, 1L);  // one owner may be the cache

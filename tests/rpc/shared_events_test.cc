@@ -18,9 +18,9 @@ rpc::KeyEvents put_event(const std::string& key, std::size_t bytes = 1) {
 
 TEST_CASE("equal batches are encoded once, also if other batches are taken in between") {
   rpc::EventCache<rpc::KeyEvents> cache;
-  const auto event = rpc::encode_event(*cache.share(put_event("a")), 0);
-  CHECK(rpc::encode_event(*cache.share(put_event("b")), 0) != event);
-  CHECK(rpc::encode_event(*cache.share(put_event("a")), 0) == event);
+  const auto event = rpc::encode_event(cache.share(put_event("a")), 0);
+  CHECK(rpc::encode_event(cache.share(put_event("b")), 0) != event);
+  CHECK(rpc::encode_event(cache.share(put_event("a")), 0) == event);
 }
 
 TEST_CASE("the event cache keeps a bounded amount, and finds a larger batch while it is in use") {
@@ -35,6 +35,20 @@ TEST_CASE("the event cache keeps a bounded amount, and finds a larger batch whil
   auto in_use = cache.share(put_event("large", 5 * limits::kMiB));
   CHECK(cache.share(put_event("large", 5 * limits::kMiB)) == in_use);
   CHECK(in_use.use_count() == 1);
+}
+
+TEST_CASE("an event is shared while a watcher is sending it, also after the cache has dropped its batch") {
+  rpc::EventCache<rpc::KeyEvents> cache;
+  rpc::KeyEvents batch = put_event("a");
+  batch.changes.push_back(put_event("b", limits::kMaxReadPageBytes).changes.front());
+  const std::size_t first = GENERATE(0U, 1U);
+  auto sending = rpc::encode_event(cache.share(batch), first);
+  cache.share(put_event("large", 5 * limits::kMiB));
+  CHECK(rpc::encode_event(cache.share(batch), first) == sending);
+
+  const std::weak_ptr<rpc::KeyEvents> shared = cache.share(batch);
+  sending.reset();
+  CHECK(shared.expired());
 }
 
 TEST_CASE("streams receive a shared text in pieces at their own pace, and it is encoded once") {

@@ -20,6 +20,7 @@ constexpr milliseconds kLongestSilence{15'000};
 // Small events are written together up to this size.
 constexpr std::size_t kStreamCapacityBytes = 64 * limits::kKiB;
 constexpr std::size_t kEventOverheadBytes = 128;
+constexpr std::size_t kEventEncodings = 2;  // Cap'n Proto and JSON
 constexpr int kSourcesPerTurn = 16;
 
 /// The JSON of a list in the event's parameters, which all watchers share.
@@ -103,7 +104,7 @@ kj::Promise<void> EventStream::send(const std::shared_ptr<EncodedEvent>& event, 
   }
   backlog_.add(text + "}\n\n");
   auto written = kj::newPromiseAndFulfiller<void>();
-  queued_.push_back({EventShare(event, event->bytes), kj::mv(written.fulfiller)});
+  queued_.push_back({EventShare(event, event->bytes, kEventEncodings), kj::mv(written.fulfiller)});
   queued_bytes_ += event->bytes + kEventOverheadBytes;
   backlog_.start();
   // A blocked writer does not update the charge.
