@@ -58,6 +58,7 @@ struct ConfigWatchers::Reading {
   const std::size_t most_bytes;
   Revision next = from;
   WatchQueue found = {};
+  std::shared_ptr<const void> shared = {};  ///< see SharedReads
   std::size_t bytes = 0;
   bool to_the_end = true;
   Revision lacking = {};  ///< that change lacks what it replaced
@@ -78,6 +79,11 @@ struct ConfigWatchers::Reading {
     }
     for (config::Change& change : *changes) {
       if (change.revision() < next || !wanted.wants(change)) continue;
+      // The rest would stay in the watcher's queue for as long as its client does not read.
+      if (found.bytes() >= kWatchBatchBytes && change.revision() != found.last()) {
+        next = change.revision();
+        return {};
+      }
       if (lacks_previous(wanted, change)) {
         lacking = change.revision();
         return {};
@@ -165,7 +171,8 @@ ConfigBatch ConfigWatchers::take(WatchId id, std::size_t most_bytes, Instant now
   }
   batch.ended = watcher.ended;
   if (!watcher.reading_checkpoint) release_read(watcher);
-  if (!watcher.following && !watcher.ended) catch_up(id, watcher);
+  if (watcher.following || watcher.ended) return batch;
+  batch.changes.empty() ? catch_up(id, watcher) : catch_up_on_demand(id, watcher);
   return batch;
 }
 
@@ -197,7 +204,7 @@ void ConfigWatchers::replaced(Revision before) {
     stop_following(id, watcher);
     // What is queued was told of and is right; after it, and after all that was seen, history goes on.
     watcher.next = std::max(watcher.next, before.next());
-    if (watcher.queue.empty()) catch_up(id, watcher);
+    if (watcher.queue.empty()) catch_up_on_demand(id, watcher);
   }
 }
 
@@ -235,6 +242,12 @@ void ConfigWatchers::catch_up(WatchId id, Watcher& watcher) {
   } else {
     notify_(id);  // it is read when it is taken
   }
+}
+
+/// For a watcher whose client may have stopped reading. What is read from the checkpoint counts against no
+/// budget until it is taken, so the read waits for the next take().
+void ConfigWatchers::catch_up_on_demand(WatchId id, Watcher& watcher) {
+  watcher.next < machine_.history().first_in_memory() ? notify_(id) : catch_up(id, watcher);
 }
 
 /// Of a watcher that catches up. Compacted history can still be in the checkpoint, but may be incomplete.
@@ -339,6 +352,7 @@ bool ConfigWatchers::acquire_read(WatchId id, Watcher& watcher) {
 }
 
 void ConfigWatchers::release_read(Watcher& watcher) {
+  watcher.shared_read.reset();
   if (!std::exchange(watcher.holds_read, false)) return;
   WatchGroup& group = *watcher.wanted.group;
   --group.reads;
@@ -374,9 +388,14 @@ void ConfigWatchers::read_checkpoint(WatchId id, Watcher& watcher) {
   // After a skip, the next change is probably not in the following packs either.
   auto reading =
       std::make_shared<Reading>(Reading{watcher.wanted, replacements_, machine_.history().first_in_memory(),
-                                        watcher.next, has_skipped ? 1 : kCheckpointReadBytes});
+                                        watcher.next, has_skipped ? 1 : kWatchBatchBytes});
   checkpoint_store_.visit_history(
-      watcher.next, [reading](const HistoryRow& row) { return reading->look_at(row); },
+      watcher.next,
+      [reading, shared_reads = shared_reads_](const HistoryRow& row) {
+        const Revision wanted = reading->look_at(row);
+        if (reading->found.bytes() >= kWatchBatchBytes) reading->shared = shared_reads->share(reading->found);
+        return wanted;
+      },
       lifetime_.guard([this, id, reading] { checkpoint_read(id, *reading); }));
 }
 
@@ -394,6 +413,7 @@ void ConfigWatchers::checkpoint_read(WatchId id, Reading& reading) {
   }
   INVARIANT(watcher.queue.empty(), "changes would come out of order");
   watcher.queue = std::move(reading.found);
+  watcher.shared_read = std::move(reading.shared);
   watcher.next = reading.to_the_end ? std::max(reading.next, reading.covered) : reading.next;
   watcher.ended = std::move(reading.corrupt);
   // This code makes clients resume on another member.

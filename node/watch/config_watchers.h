@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <unordered_map>
@@ -15,6 +16,7 @@
 #include "node/lifetime.h"
 #include "node/ports/checkpoint_store.h"
 #include "node/watch/range_index.h"
+#include "node/watch/shared_reads.h"
 #include "node/watch/watch_hub.h"
 #include "node/watch/watch_queue.h"
 #include "state/machine.h"
@@ -35,7 +37,6 @@ class ConfigWatchers {
   using Notify = std::function<void(WatchId)>;
   /// Unwanted changes that one take() skips, so that a watcher of one key in a long history stalls nobody.
   static constexpr std::size_t kScanSlice = 2048;
-  static constexpr std::size_t kCheckpointReadBytes = 256 << 10;
   /// For this long after a compaction, a watch that resumes still receives the compacted changes that are in
   /// memory. Otherwise a compaction would end every watch that happens to be reconnecting.
   static constexpr Duration kResumeGrace = std::chrono::seconds(10);
@@ -75,6 +76,7 @@ class ConfigWatchers {
     bool holds_read = false;   // it counts in WatchGroup::reads
     bool awaits_read = false;  // it is in WatchGroup::waiting
     WatchQueue queue = {};
+    std::shared_ptr<const void> shared_read = {};  // of the queue; see SharedReads
     std::optional<Error> ended = {};
     // Of those that want to hear of their progress.
     Instant told = {};         // when it took something last
@@ -85,6 +87,7 @@ class ConfigWatchers {
   struct Reading;
 
   void catch_up(WatchId id, Watcher& watcher);
+  void catch_up_on_demand(WatchId id, Watcher& watcher);
   bool is_over(Watcher& watcher) const;
   bool pass_over_compacted(Watcher& watcher) const;
   void end_without_previous(Watcher& watcher, Revision at) const;
@@ -114,6 +117,8 @@ class ConfigWatchers {
   Notify notify_;
   std::unordered_map<WatchId, Watcher> watchers_;
   RangeIndex following_;
+  // Owners: this object, and the reads in progress.
+  const std::shared_ptr<SharedReads> shared_reads_ = std::make_shared<SharedReads>();
   std::set<std::pair<Instant, WatchId>> turns_;  // of those that run() is to look at
   std::uint64_t replacements_ = 0;  // of the machine: what was asked of the history before is not to be used
   Revision compacted_;              // where the history began when run() looked last

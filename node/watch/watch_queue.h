@@ -17,13 +17,16 @@ class WatchQueue {
   /// is not counted.
   void add(const config::Change& change, bool previous);
   bool empty() const { return changes_.empty(); }
-  /// Of the first change. Requires: not empty.
+  /// Of the first and the last change. Requires: not empty.
   Revision first() const { return changes_.front().revision(); }
+  Revision last() const { return changes_.back().revision(); }
   std::size_t bytes() const { return bytes_; }
   /// Takes out revisions below `end`, each whole, until they have about `most_bytes`; at least one, if any.
   std::vector<config::Change> take(Revision end, std::size_t most_bytes);
   /// Forgets what has this revision or a later one.
   void drop_from(Revision revision);
+
+  friend bool operator==(const WatchQueue&, const WatchQueue&) = default;
 
  private:
   std::deque<config::Change> changes_;

@@ -21,8 +21,7 @@ namespace holdfast::rpc {
 class AuditLog;
 class OpenRead;
 
-/// The size at which a batch of a watch ends. A batch of keys always contains complete revisions.
-constexpr std::size_t kWatchBatchBytes = 128 * limits::kKiB;
+using node::kWatchBatchBytes;
 
 /// Counts the watches of each connection, and refers to the components that every watch uses.
 /// Thread: the loop's.

@@ -4,10 +4,12 @@ import contextlib
 import http.client
 import json
 import pathlib
+import re
 import select
 import socket
 import threading
 import unittest
+import urllib.request
 
 import bulk
 from cluster import Cluster, eventually
@@ -15,6 +17,8 @@ from cluster import Cluster, eventually
 KEY_WATCHES = {"/v1/config/watch": ({"range": {"prefix": "k/"}}, b"event: started", b'"nextRevision"'),
                "/v3/watch": ({"create_request": {"key": base64.b64encode(b"k/").decode(), "range_end": base64.b64encode(b"k0").decode()}},
                              b'"created":true', b"]}}\n")}
+RESUMING_WATCHES = {"/v1/config/watch": {"range": {"prefix": "k/"}, "startRevision": 1},
+                    "/v3/watch": {"create_request": {**KEY_WATCHES["/v3/watch"][0]["create_request"], "start_revision": 1}}}
 
 
 class Member:
@@ -32,6 +36,10 @@ class Member:
 
     def memory_mib(self):
         return int((self.process / "statm").read_text().split()[1]) / 256
+
+    def stored_history_bytes(self):
+        with urllib.request.urlopen(f"http://{self.endpoint}/metrics", timeout=60) as page:
+            return float(re.search(r'(?m)^holdfast_disk_bytes\{kind="history"\} (\S+)', page.read().decode())[1])
 
     def send(self, count, path, body=None):
         """Opens connections that each send the request. Their small buffers leave unread responses in the member."""
@@ -148,11 +156,33 @@ class ManyWatchers(unittest.TestCase):
                 links = self.member.send(50, path, request)
                 read_until(links, started)
                 before = self.member.memory_mib()
-                for _ in range(5):
-                    bulk.post(self.member.endpoint, "config/put", {"put": {"key": "k/large", "value": "v" * 1_400_000}})
+                self.put_large_values(5)
                 self.member.wait_until_idle()
                 self.assertLess(self.member.memory_mib() - before, 90)
                 read_until(links[:1], received)
+
+    def put_large_values(self, count):
+        for _ in range(count):
+            bulk.put(self.member.endpoint, "k/large", "v" * 1_400_000)
+
+    def test_key_watchers_that_resume_one_by_one_and_do_not_read_share_a_large_value(self):
+        self.put_large_values(4)
+        before = self.member.memory_mib()
+        for _ in range(40):
+            self.member.send(1, "/v1/config/watch", RESUMING_WATCHES["/v1/config/watch"])
+            self.member.wait_until_idle()
+        self.assertLess(self.member.memory_mib() - before, 60)
+
+    def test_key_watchers_that_do_not_read_share_the_large_values_of_the_checkpoint(self):
+        self.put_large_values(12)
+        eventually(lambda: self.member.stored_history_bytes() > 6 * 1_400_000, "a checkpoint has the first values")
+        for path, request in RESUMING_WATCHES.items():
+            with self.subTest(path):
+                before = self.member.memory_mib()
+                links = self.member.send(120, path, request)
+                self.member.wait_until_idle()
+                self.assertLess(self.member.memory_mib() - before, 90)
+                read_until(links[:1], KEY_WATCHES[path][2])
 
 
 if __name__ == "__main__":
