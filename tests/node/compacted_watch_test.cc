@@ -66,7 +66,7 @@ TEST_CASE_METHOD(Compacted, "one that waits for the checkpoint") {
 }
 
 TEST_CASE_METHOD(Compacted, "one that has read a part of the checkpoint gets that, and then its end") {
-  for (int i = 0; i < 5; ++i) put("/a", std::string(60'000, 'v'));  // as much as is read at a time
+  for (int i = 0; i < 5; ++i) put("/a", std::string(30'000, 'v'));  // as much as is read at a time
   write_checkpoint();
   put_some(5);
   write_checkpoint();

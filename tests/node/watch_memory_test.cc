@@ -13,6 +13,7 @@ TEST_CASE_METHOD(WatchedMachine, "no changes from the checkpoint wait for a watc
   write_checkpoint();
   const WatchId watch = open(2);
   answer_reads();
+  loop.run();
   const std::size_t taken = hub.take_config(watch, kWatchBatchBytes).changes.size();
   CHECK(taken > 0);
   CHECK(checkpoints.reads.empty());
