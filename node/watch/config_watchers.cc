@@ -79,7 +79,7 @@ struct ConfigWatchers::Reading {
     }
     for (config::Change& change : *changes) {
       if (change.revision() < next || !wanted.wants(change)) continue;
-      // The rest would stay in the watcher's queue for as long as its client does not read.
+      // Further revisions would stay in the queue for as long as the client does not read.
       if (found.bytes() >= kWatchBatchBytes && change.revision() != found.last()) {
         next = change.revision();
         return {};
@@ -244,8 +244,8 @@ void ConfigWatchers::catch_up(WatchId id, Watcher& watcher) {
   }
 }
 
-/// For a watcher whose client may have stopped reading. What is read from the checkpoint counts against no
-/// budget until it is taken, so the read waits for the next take().
+/// Like catch_up(), but defers a read of the checkpoint to the next take(). The client may have stopped
+/// reading, and queued changes count against no budget.
 void ConfigWatchers::catch_up_on_demand(WatchId id, Watcher& watcher) {
   watcher.next < machine_.history().first_in_memory() ? notify_(id) : catch_up(id, watcher);
 }

@@ -76,7 +76,7 @@ class ConfigWatchers {
     bool holds_read = false;   // it counts in WatchGroup::reads
     bool awaits_read = false;  // it is in WatchGroup::waiting
     WatchQueue queue = {};
-    std::shared_ptr<const void> shared_read = {};  // of the queue; see SharedReads
+    std::shared_ptr<const void> shared_read = {};  // the result of SharedReads::share() for the queue
     std::optional<Error> ended = {};
     // Of those that want to hear of their progress.
     Instant told = {};         // when it took something last

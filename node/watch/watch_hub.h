@@ -27,8 +27,8 @@ namespace holdfast::node {
 
 using WatchId = std::uint64_t;
 
-/// The size at which a batch of a watch ends, and so does a read of the checkpoint. A batch of keys always
-/// contains complete revisions.
+/// The size at which a watch's batch or checkpoint read ends. A batch of keys always contains complete
+/// revisions.
 constexpr std::size_t kWatchBatchBytes = 128 << 10;
 
 /// Watches of one place are told next to each other: those of a connection, so that what they are told can

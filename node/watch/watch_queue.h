@@ -17,7 +17,7 @@ class WatchQueue {
   /// is not counted.
   void add(const config::Change& change, bool previous);
   bool empty() const { return changes_.empty(); }
-  /// Of the first and the last change. Requires: not empty.
+  /// The revisions of the first and the last change. Requires: the queue is not empty.
   Revision first() const { return changes_.front().revision(); }
   Revision last() const { return changes_.back().revision(); }
   std::size_t bytes() const { return bytes_; }

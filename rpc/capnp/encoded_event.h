@@ -26,9 +26,9 @@ struct EncodedEvent {
 };
 
 /// Config.Watcher.changes, with as many changes from index `first` on as fit in one message. The result
-/// keeps its batch alive, so that the cache finds the batch as long as any watcher is sending a part of it.
+/// keeps `batch` alive, so that the cache finds the batch while any watcher is still sending changes.
 std::shared_ptr<EncodedEvent> encode_event(const std::shared_ptr<KeyEvents>& batch, std::size_t first);
-/// Registry.Watcher.changes. The result keeps its batch alive.
+/// Registry.Watcher.changes. The result keeps `batch` alive.
 std::shared_ptr<EncodedEvent> encode_event(const std::shared_ptr<InstanceEvents>& batch);
 /// The method `ended` of either Watcher interface.
 std::shared_ptr<EncodedEvent> encode_ended(capnp::InterfaceSchema watcher, const Error& error);

@@ -14,7 +14,7 @@ namespace holdfast::rpc {
 class EventShare {
  public:
   EventShare() = default;
-  /// An event is in memory as its changes, which take `change_bytes`, and in each of its `encodings`.
+  /// The changes take `change_bytes`, and each of the `encodings` takes about as much again.
   EventShare(const std::shared_ptr<const void>& event, std::size_t change_bytes, std::size_t encodings = 1)
       : event_(event), event_bytes_(std::min((1 + encodings) * change_bytes, kMaxChargedBytes)) {}
 
