@@ -172,7 +172,11 @@ ConfigBatch ConfigWatchers::take(WatchId id, std::size_t most_bytes, Instant now
   batch.ended = watcher.ended;
   if (!watcher.reading_checkpoint) release_read(watcher);
   if (watcher.following || watcher.ended) return batch;
-  batch.changes.empty() ? catch_up(id, watcher) : catch_up_on_demand(id, watcher);
+  if (batch.changes.empty()) {
+    catch_up(id, watcher);
+  } else {
+    catch_up_on_demand(id, watcher);
+  }
   return batch;
 }
 
@@ -247,7 +251,8 @@ void ConfigWatchers::catch_up(WatchId id, Watcher& watcher) {
 /// Like catch_up(), but defers a read of the checkpoint to the next take(). The client may have stopped
 /// reading, and queued changes count against no budget.
 void ConfigWatchers::catch_up_on_demand(WatchId id, Watcher& watcher) {
-  watcher.next < machine_.history().first_in_memory() ? notify_(id) : catch_up(id, watcher);
+  if (watcher.next < machine_.history().first_in_memory()) return notify_(id);
+  catch_up(id, watcher);
 }
 
 /// Of a watcher that catches up. Compacted history can still be in the checkpoint, but may be incomplete.
