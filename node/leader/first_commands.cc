@@ -15,6 +15,18 @@ namespace {
 // docs/internals/design.md#restore
 constexpr unsigned kSecondBits = 20;
 
+/// The HTTP API returns an integer below 2^53 as a JSON number, and a larger integer as a string. If rare
+/// epochs led to small IDs, an election could break a program that has only ever received strings.
+std::uint64_t random_epoch(Random& random) {
+  constexpr std::uint64_t kMinId = std::uint64_t{1} << 53;
+  while (true) {
+    const std::uint64_t epoch = random.next() | 1;
+    state::Epochs epochs;
+    epochs.load(Revision(1), epoch);
+    if (epoch >= kMinId && epochs.lease_granted_at(Index()).value() >= kMinId) return epoch;
+  }
+}
+
 }  // namespace
 
 FirstCommands::FirstCommands(const state::Machine& machine, Proposals& proposals, std::uint64_t seed,
@@ -36,8 +48,7 @@ void FirstCommands::queued(const state::Operation& operation) {
 void FirstCommands::add(ClusterTime now) {
   const bool has_epochs = machine_.feature_level() >= state::level::kSecondRelease;
   if (std::exchange(needs_epoch_, false) && !epoch_begun_ && has_epochs) {
-    const std::uint64_t epoch = random_.next() | 1;  // zero stands for none
-    add(state::BeginEpoch{epoch}, now, epoch_begun_);
+    add(state::BeginEpoch{random_epoch(random_)}, now, epoch_begun_);
   }
   if (pressing()) {
     // The fraction counts too. Two restores at one revision would look like one history to a watch.

@@ -137,7 +137,8 @@ class Overload(unittest.TestCase):
         self.cluster.kill("n1", signal.SIGCONT)
         self.call("config/put", put={"key": "a", "value": "commits after any expiry that the member has proposed"})
         self.assertEqual(self.call("leases/keepAlive", leases=[renewed])["ended"], [])
-        eventually(lambda: dead not in str(self.call("leases/list", page={})), "the lease without renewals has expired")
+        eventually(lambda: dead not in [each["lease"] for each in self.call("leases/list", page={})["leases"]],
+                   "the lease without renewals has expired")
 
     @background.case
     def test_a_pause_makes_no_ttl_check_critical(self):

@@ -1,6 +1,12 @@
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "node/leader/first_commands.h"
 #include "node/node.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
+#include "tests/state/cluster_of_one.h"
 
 /// A leader's own mark on the history, in front of all that it adds. docs/internals/design.md#epochs
 namespace holdfast::node {
@@ -37,6 +43,24 @@ TEST_CASE_METHOD(Fixture, "a leader begins one epoch, in front of the first that
   CHECK(node.machine().applied() == before + 4);
   CHECK(node.machine().epochs().all().size() == 1);
   CHECK(node.machine().epochs().at(Revision(2)) != 0);
+}
+
+TEST_CASE("every leader assigns lease IDs and an epoch that JSON encodes as strings") {
+  state::ClusterOfOne cluster;
+  cluster.apply(state::RaiseFeatureLevel{state::kSupportedLevel});
+  std::uint64_t smallest = UINT64_MAX;
+  // One random epoch in 1,024 would lead to small lease IDs.
+  for (std::uint64_t seed = 0; seed < 10'000; ++seed) {
+    Proposals proposals([](const std::vector<LeaseId>&) {});
+    FirstCommands first(cluster.machine, proposals, seed, [] { return WallTime(0); });
+    first.start_leading();
+    first.queued(state::GrantLease{milliseconds(1000)});
+    first.add(ClusterTime(0));
+    const auto begin = std::get<state::BeginEpoch>(state::decode(proposals.take_waiting().at(0))->operation);
+    cluster.apply(begin);
+    smallest = std::min({smallest, begin.epoch, cluster.grant(milliseconds(1000)).value()});
+  }
+  CHECK(smallest >= std::uint64_t{1} << 53);
 }
 
 }  // namespace
