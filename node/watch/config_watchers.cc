@@ -394,14 +394,31 @@ void ConfigWatchers::read_checkpoint(WatchId id, Watcher& watcher) {
   auto reading =
       std::make_shared<Reading>(Reading{watcher.wanted, replacements_, machine_.history().first_in_memory(),
                                         watcher.next, has_skipped ? 1 : kWatchBatchBytes});
-  checkpoint_store_.visit_history(
-      watcher.next,
-      [reading, shared_reads = shared_reads_](const HistoryRow& row) {
-        const Revision wanted = reading->look_at(row);
-        if (reading->found.bytes() >= kWatchBatchBytes) reading->shared = shared_reads->share(reading->found);
-        return wanted;
-      },
-      lifetime_.guard([this, id, reading] { checkpoint_read(id, *reading); }));
+  waiting_reads_.emplace_back(id, std::move(reading));
+  start_reads();
+}
+
+void ConfigWatchers::start_reads() {
+  while (store_reads_ < kMaxStoreReads && !waiting_reads_.empty()) {
+    const WatchId id = waiting_reads_.front().first;
+    const std::shared_ptr<Reading> reading = std::move(waiting_reads_.front().second);
+    waiting_reads_.pop_front();
+    if (!watchers_.contains(id)) continue;
+    ++store_reads_;
+    checkpoint_store_.visit_history(
+        reading->from,
+        [reading, shared_reads = shared_reads_](const HistoryRow& row) {
+          const Revision wanted = reading->look_at(row);
+          if (reading->found.bytes() >= kWatchBatchBytes)
+            reading->shared = shared_reads->share(reading->found);
+          return wanted;
+        },
+        lifetime_.guard([this, id, reading] {
+          --store_reads_;
+          start_reads();
+          checkpoint_read(id, *reading);
+        }));
+  }
 }
 
 void ConfigWatchers::checkpoint_read(WatchId id, Reading& reading) {

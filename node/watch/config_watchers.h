@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -40,6 +41,9 @@ class ConfigWatchers {
   /// For this long after a compaction, a watch that resumes still receives the compacted changes that are in
   /// memory. Otherwise a compaction would end every watch that happens to be reconnecting.
   static constexpr Duration kResumeGrace = std::chrono::seconds(10);
+  /// Reads of the checkpoint that the store is given at a time. The store works in order of arrival, so more
+  /// reads would delay the checkpoints, for which writes can wait.
+  static constexpr std::size_t kMaxStoreReads = 8;
 
   ConfigWatchers(const state::Machine& machine, CheckpointStore& checkpoint_store, const PastIndex* index,
                  const Bounds& bounds, Notify notify);
@@ -97,6 +101,7 @@ class ConfigWatchers {
   void release_read(Watcher& watcher);
   bool skip_unchanged(Watcher& watcher) const;
   void read_checkpoint(WatchId id, Watcher& watcher);
+  void start_reads();
   void checkpoint_read(WatchId id, Reading& reading);
   void follow(WatchId id, Watcher& watcher);
   void stop_following(WatchId id, Watcher& watcher);
@@ -119,6 +124,8 @@ class ConfigWatchers {
   RangeIndex following_;
   // Owners: this object, and the reads in progress.
   const std::shared_ptr<SharedReads> shared_reads_ = std::make_shared<SharedReads>();
+  std::deque<std::pair<WatchId, std::shared_ptr<Reading>>> waiting_reads_;  // some watches may be closed
+  std::size_t store_reads_ = 0;
   std::set<std::pair<Instant, WatchId>> turns_;  // of those that run() is to look at
   std::uint64_t replacements_ = 0;  // of the machine: what was asked of the history before is not to be used
   Revision compacted_;              // where the history began when run() looked last

@@ -1,6 +1,8 @@
+#include <algorithm>
 #include <string>
 #include <vector>
 
+#include "node/watch/config_watchers.h"
 #include "tests/catch.h"
 #include "tests/node/watched_machine.h"
 
@@ -40,6 +42,24 @@ TEST_CASE_METHOD(WatchedMachine, "watchers share a large result of the checkpoin
   const WatchId later = open(2);
   answer_reads();
   CHECK((take(later).changes.at(0).value().data() != a.value().data()));
+}
+
+TEST_CASE_METHOD(WatchedMachine, "the store gets a few reads at a time, and none for closed watches") {
+  constexpr std::size_t kMaxReads = ConfigWatchers::kMaxStoreReads;
+  put("/a", "1");
+  write_checkpoint();
+  std::vector<WatchId> watches;
+  for (std::size_t i = 0; i < 3 * kMaxReads; ++i) watches.push_back(open(2));
+  CHECK(checkpoints.reads.size() == kMaxReads);
+
+  // The reads in progress belong to closed watches, and the last watch must still get its read.
+  for (std::size_t i = 0; i + 1 < watches.size(); ++i) hub.close(watches[i]);
+  std::size_t reads_of_pack = 0;
+  for (; !checkpoints.reads.empty(); checkpoints.answer_reads())
+    reads_of_pack +=
+        std::ranges::count(checkpoints.reads, Revision(2), [](auto& read) { return read.first; });
+  CHECK(reads_of_pack == kMaxReads + 1);
+  CHECK(take(watches.back()).changes.size() == 1);
 }
 
 }  // namespace holdfast::node
