@@ -17,6 +17,9 @@ constexpr std::chrono::seconds kEvictionWarningInterval{10};
 }  // namespace
 
 void BufferBudget::set_limit(std::size_t bytes) {
+  // The memory is needed for something else, such as large values. The allocator can reuse only pages that
+  // are entirely free, and the remaining stalled accounts would keep a buffer in almost every page.
+  if (bytes < used_bytes_ && bytes < limit_bytes_) must_evict_stalled_ = true;
   limit_bytes_ = bytes;
   if (used_bytes_ > limit_bytes_) schedule_eviction();
 }
@@ -31,28 +34,32 @@ void BufferBudget::schedule_eviction() {
 }
 
 void BufferBudget::evict_largest() {
+  const bool evicts_all_stalled = std::exchange(must_evict_stalled_, false);
   if (used_bytes_ <= limit_bytes_) return;
   struct Candidate {
     std::size_t rank;
+    bool is_stalled;
     std::shared_ptr<BufferAccount> account;  // an eviction may drop all other owners
   };
   std::vector<Candidate> candidates;
   const Instant now = loop_.now();
   for (BufferAccount* const account : accounts_) {
     if (account->bytes_ == 0) continue;
-    const std::size_t weight = now - account->changed_at_ >= kStalledAfter ? kStalledWeight : 1;
-    candidates.push_back({account->bytes_ * weight, account->shared_from_this()});
+    const bool is_stalled = now - account->changed_at_ >= kStalledAfter;
+    const std::size_t rank = account->bytes_ * (is_stalled ? kStalledWeight : 1);
+    candidates.push_back({rank, is_stalled, account->shared_from_this()});
   }
   std::ranges::sort(candidates, std::greater(), &Candidate::rank);
 
   // Freeing more than the excess spreads the cost of the sort over many reads.
   const std::size_t target_bytes = limit_bytes_ - limit_bytes_ / 8;
   for (const Candidate& candidate : candidates) {
-    if (used_bytes_ <= target_bytes) break;
+    const bool evicts_entirely = evicts_all_stalled && candidate.is_stalled;
+    if (used_bytes_ <= target_bytes && !evicts_entirely) continue;
     if (candidate.account->budget_ == nullptr) continue;
     ++evictions_;
     warn(*candidate.account);
-    candidate.account->evict_(used_bytes_ - target_bytes);
+    candidate.account->evict_(evicts_entirely ? candidate.account->bytes_ : used_bytes_ - target_bytes);
   }
 }
 

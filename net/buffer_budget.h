@@ -28,7 +28,7 @@ class BufferBudget {
   BufferBudget(EventLoop& loop, LogSink& logging, std::string_view kind, std::size_t limit_bytes)
       : loop_(loop), logging_(logging), kind_(kind), limit_bytes_(limit_bytes), eviction_(loop) {}
 
-  /// A lower limit can cause evictions.
+  /// A limit below the current use evicts all stalled accounts, and further accounts as needed.
   void set_limit(std::size_t bytes);
 
   std::string_view kind() const { return kind_; }
@@ -53,6 +53,7 @@ class BufferBudget {
   std::uint64_t evictions_ = 0;
   Instant next_warning_ = Instant::min();
   bool is_eviction_scheduled_ = false;
+  bool must_evict_stalled_ = false;
   Alarm eviction_;
 };
 

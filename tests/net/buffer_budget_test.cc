@@ -103,6 +103,19 @@ TEST_CASE("a buffer budget evicts stalled accounts before a larger account that 
   CHECK(world.evicted == Names{"stalled", "stalled"});
 }
 
+TEST_CASE_METHOD(Budgeted, "a limit below the current use evicts all stalled accounts") {
+  for (int i = 0; i < 6; ++i) hold("stalled", kMiB);
+  wait_for(loop, loop.timer().afterDelay(1100 * kj::MILLISECONDS));
+  hold("active", kMiB);
+  budget.set_limit(7 * kMiB);
+  wait_for(loop, loop.timer().afterDelay(5 * kj::MILLISECONDS));
+  CHECK(evicted.empty());
+
+  budget.set_limit(6 * kMiB);
+  await_eviction();
+  CHECK(evicted == Names(6, "stalled"));
+}
+
 TEST_CASE("a small message is not charged to a buffer budget") {
   Budgeted world;
   world.hold("small", BufferCharge::kUnitBytes - 1);
