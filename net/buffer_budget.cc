@@ -17,9 +17,7 @@ constexpr std::chrono::seconds kEvictionWarningInterval{10};
 }  // namespace
 
 void BufferBudget::set_limit(std::size_t bytes) {
-  // The memory is needed for something else, such as large values. The allocator can reuse only pages that
-  // are entirely free, and the remaining stalled accounts would keep a buffer in almost every page.
-  if (bytes < used_bytes_ && bytes < limit_bytes_) must_evict_stalled_ = true;
+  peak_bytes_ = std::max(peak_bytes_, std::min(used_bytes_, limit_bytes_));
   limit_bytes_ = bytes;
   if (used_bytes_ > limit_bytes_) schedule_eviction();
 }
@@ -34,25 +32,33 @@ void BufferBudget::schedule_eviction() {
 }
 
 void BufferBudget::evict_largest() {
-  const bool evicts_all_stalled = std::exchange(must_evict_stalled_, false);
   if (used_bytes_ <= limit_bytes_) return;
+  // The state needs memory that the buffers have used. The allocator can reuse a page for large values only
+  // if the whole page is free, and the remaining stalled accounts would keep a buffer in almost every page.
+  const bool evicts_all_stalled = limit_bytes_ < peak_bytes_;
+  if (evicts_all_stalled) peak_bytes_ = 0;
   struct Candidate {
     std::size_t rank;
     bool is_stalled;
     std::shared_ptr<BufferAccount> account;  // an eviction may drop all other owners
   };
   std::vector<Candidate> candidates;
+  std::size_t stalled_bytes = 0;
   const Instant now = loop_.now();
   for (BufferAccount* const account : accounts_) {
     if (account->bytes_ == 0) continue;
     const bool is_stalled = now - account->changed_at_ >= kStalledAfter;
     const std::size_t rank = account->bytes_ * (is_stalled ? kStalledWeight : 1);
     candidates.push_back({rank, is_stalled, account->shared_from_this()});
+    if (is_stalled) stalled_bytes += account->bytes_;
   }
   std::ranges::sort(candidates, std::greater(), &Candidate::rank);
 
   // Freeing more than the excess spreads the cost of the sort over many reads.
   const std::size_t target_bytes = limit_bytes_ - limit_bytes_ / 8;
+  // Many small stalled accounts would otherwise rank below every healthy client with a large message.
+  if (evicts_all_stalled || stalled_bytes >= used_bytes_ - target_bytes)
+    std::ranges::stable_partition(candidates, &Candidate::is_stalled);
   for (const Candidate& candidate : candidates) {
     const bool evicts_entirely = evicts_all_stalled && candidate.is_stalled;
     if (used_bytes_ <= target_bytes && !evicts_entirely) continue;

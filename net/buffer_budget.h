@@ -28,7 +28,8 @@ class BufferBudget {
   BufferBudget(EventLoop& loop, LogSink& logging, std::string_view kind, std::size_t limit_bytes)
       : loop_(loop), logging_(logging), kind_(kind), limit_bytes_(limit_bytes), eviction_(loop) {}
 
-  /// A limit below the current use evicts all stalled accounts, and further accounts as needed.
+  /// A lower limit can cause evictions. If the limit falls below the peak use, the next eviction includes all
+  /// stalled accounts.
   void set_limit(std::size_t bytes);
 
   std::string_view kind() const { return kind_; }
@@ -50,10 +51,10 @@ class BufferBudget {
   std::size_t limit_bytes_;
   std::unordered_set<BufferAccount*> accounts_;
   std::size_t used_bytes_ = 0;
+  std::size_t peak_bytes_ = 0;  // sampled by set_limit(), since all stalled accounts were last evicted
   std::uint64_t evictions_ = 0;
   Instant next_warning_ = Instant::min();
   bool is_eviction_scheduled_ = false;
-  bool must_evict_stalled_ = false;
   Alarm eviction_;
 };
 

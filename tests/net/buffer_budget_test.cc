@@ -103,17 +103,28 @@ TEST_CASE("a buffer budget evicts stalled accounts before a larger account that 
   CHECK(world.evicted == Names{"stalled", "stalled"});
 }
 
-TEST_CASE_METHOD(Budgeted, "a limit below the current use evicts all stalled accounts") {
-  for (int i = 0; i < 6; ++i) hold("stalled", kMiB);
+TEST_CASE_METHOD(Budgeted, "small stalled accounts are evicted first only if they cover the excess") {
+  const std::size_t stalled = GENERATE(4U, 112U);
+  for (std::size_t i = 0; i < stalled; ++i) hold("stalled", 64 * kKiB);
   wait_for(loop, loop.timer().afterDelay(1100 * kj::MILLISECONDS));
-  hold("active", kMiB);
-  budget.set_limit(7 * kMiB);
+  hold("active", 9 * kMiB - stalled * 64 * kKiB);
+  await_eviction();
+  CHECK(evicted == (stalled == 4 ? Names{"active"} : Names(32, "stalled")));
+}
+
+TEST_CASE_METHOD(Budgeted, "below the peak use, an eviction includes all stalled accounts") {
+  for (int i = 0; i < 5; ++i) hold("stalled", kMiB);
+  wait_for(loop, loop.timer().afterDelay(1100 * kj::MILLISECONDS));
+  BufferCharge& active = hold("active", 2 * kMiB);
+  budget.set_limit(8 * kMiB);
+  active.set(0);
+  budget.set_limit(6 * kMiB);
   wait_for(loop, loop.timer().afterDelay(5 * kj::MILLISECONDS));
   CHECK(evicted.empty());
 
-  budget.set_limit(6 * kMiB);
+  active.set(2 * kMiB);
   await_eviction();
-  CHECK(evicted == Names(6, "stalled"));
+  CHECK(evicted == Names(5, "stalled"));
 }
 
 TEST_CASE("a small message is not charged to a buffer budget") {
