@@ -1,6 +1,6 @@
 # Fits the build to the memory and the cores that it may use, which in a container are less than the machine's.
 # Sets HOLDFAST_BUILD_JOBS and HOLDFAST_MEMORY_PROFILE. To see the choice, run: cmake -P cmake/BuildResources.cmake
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # holdfast_cgroup_files(RESULT CONTROLLER NAME...): the files with these names in this process's cgroup and its ancestors.
 # A container may see only its own cgroup, at the mount point. HOLDFAST_SYSTEM_ROOT replaces "/" in tests.

@@ -3,6 +3,7 @@
 
 declare -A minimum_of candidate_of
 while read -r name minimum package _; do
+  [[ $package != scripts/* ]] || package=${name/GNU/GCC}
   [[ -z $name || $name == \#* ]] || minimum_of[$package]=$minimum
 done <"$(dirname "${BASH_SOURCE[0]}")/../cmake/minimum_versions.txt"
 
@@ -19,14 +20,24 @@ is_too_old() { [[ -n $2 && -n ${minimum_of[$1]:-} ]] && ! sort -CV <<<"${minimum
 # describe_too_old PACKAGE VERSION
 describe_too_old() { echo "$1 $2 is too old (needs ${minimum_of[$1]} or later)"; }
 
-# tool_version PACKAGE: the version of the program that the build would run, which may not come from that package.
-tool_version() {
-  local words
-  read -ra words <<<"${CXX:-c++}"
-  case $1 in
-    cmake) cmake --version | sed -n 's/^cmake version \([0-9.]*\).*/\1/p' ;;
-    g++ | clang) "${words[@]}" -dumpversion ;;
-  esac 2>/dev/null || true
+# check_tool NAME COMMAND...: prints a problem unless COMMAND reports at least the minimum version of NAME.
+check_tool() {
+  local version
+  version=$("${@:2}" 2>/dev/null | sed -En '1s/^[^0-9]*([0-9.]+).*/\1/p') || true
+  if [ -z "$version" ]; then
+    echo "$1 is missing (needs ${minimum_of[$1]} or later)"
+  elif is_too_old "$1" "$version"; then
+    echo "$(describe_too_old "$1" "$version"): $(command -v "$2")"
+  fi
+}
+
+# Prints the problems of the compiler and the CMake that the build would run. Clang uses the C++ library of g++.
+check_build_tools() {
+  local compiler
+  read -ra compiler <<<"${CXX:-c++}"
+  [[ ${CXX:-} != *clang* ]] || compiler=(g++)
+  check_tool GCC "${compiler[@]}" -dumpversion
+  check_tool CMake cmake --version
 }
 
 installed_version() { upstream_version "$(dpkg-query -W -f '${Version}\n' "$1" 2>/dev/null | tail -n 1)"; }

@@ -50,7 +50,7 @@ class BuildResources(unittest.TestCase):
     def test_the_jobs_follow_the_available_memory_but_the_compiler_options_do_not(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (root / "proc").mkdir()
-        (root / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 3.25)
+        (root / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 4.4)
             project(options NONE)
             set(CMAKE_CXX_COMPILER_ID GNU)
             add_library(CapnProto::kj INTERFACE IMPORTED)
@@ -97,7 +97,7 @@ class BuildResources(unittest.TestCase):
         (root / "nested").mkdir(parents=True)
         for name in ("own.cc", "nested/other.cc", "nested/CMakeLists.txt"):
             (root / name).touch()
-        (root / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 3.25)
+        (root / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 4.4)
             project(sources NONE)
             include("{SCRIPT.with_name("Module.cmake")}")
             holdfast_sources(found)

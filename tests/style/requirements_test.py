@@ -11,6 +11,8 @@ TREE = pathlib.Path(__file__).resolve().parents[2]
 # A package is installed and available in version 99, unless a file in installed/ or candidate/ has another version or is empty.
 STAND_INS = {
     "id": 'echo "${USER_ID:-0}"',
+    "c++": "echo 16.2.0",
+    "cmake": "echo cmake version 4.4.0",
     "dpkg-query": '''version=$(cat "installed/${!#}" || echo 99); [ -n "$version" ] || exit 1
         [[ $* == *Version* ]] && echo "$version" || echo installed''',
     "apt-cache": r'''for name in "${@:2}"; do
@@ -53,14 +55,14 @@ class Deps(WithDirectory):
         return done.stdout + done.stderr
 
     def test_optional_tools_get_a_note_without_root_or_usable_sudo(self):
-        for name in ("ccache", "mold", "npm"):
+        for name in ("ccache", "mold"):
             self.package(name)
-        self.assertRegex(self.deps(USER_ID="1000"), "^note: .* ccache mold npm\n$")
+        self.assertRegex(self.deps(USER_ID="1000"), "^note: .* ccache mold\n$")
         self.assertIn("mold is missing", self.deps("--with", "mold", USER_ID="1000", status=1))
         self.program("sudo", '[ "$1" = -n ] || echo password; exit 1')
         self.assertRegex(self.deps("--main-tests", USER_ID="1000"), "^note: ")
         self.program("sudo", '[ "$1" != -n ] || shift; "$@"')
-        self.deps(USER_ID="1000", installs="ccache mold npm")
+        self.deps(USER_ID="1000", installs="ccache mold")
 
     def test_sudo_may_ask_for_a_password_for_a_required_package(self):
         self.package("libre2-dev")
@@ -69,14 +71,12 @@ class Deps(WithDirectory):
 
     def test_all_problems_are_named_before_anything_is_installed(self):
         self.package("ccache")
-        self.package("cmake", candidate="3.9.1-1ubuntu1")
-        self.package("g++", candidate="4:10.2.1-1")
         self.package("libcapnp-dev", installed="0.8.0-2", candidate="0.8.0-2")
         self.package("libre2-dev", candidate="")
         for user in ("0", "1000"):
             output = self.deps(status=1, USER_ID=user)
-            self.assertEqual(re.findall(r"^  (.*) is ", output, re.M), ["cmake 3.9.1", "g++ 10.2.1", "libcapnp-dev 0.8.0", "libre2-dev"])
-            self.assertIn("needs 3.25 or later", output)
+            self.assertEqual(re.findall(r"^  (.*) is ", output, re.M), ["libcapnp-dev 0.8.0", "libre2-dev"])
+            self.assertIn("needs 0.9 or later", output)
 
     def test_upgrades_and_virtual_packages_are_installed_and_unavailable_optional_tools_are_skipped(self):
         self.package("libsqlite3-dev", installed="3.37.2-2", candidate="3.40-1")
@@ -84,18 +84,33 @@ class Deps(WithDirectory):
         self.package("mold", candidate="")
         self.assertIn("note: mold", self.deps("--with", "virtual", installs="libsqlite3-dev virtual"))
 
-    def test_tools_and_libraries_from_elsewhere_replace_outdated_packages(self):
-        for name in ("cmake", "g++", "libcapnp-dev"):
-            self.package(name, installed="0.1", candidate="0.1")
-        self.program("cmake", "echo cmake version 4.0.1")
-        self.program("g++-13", "echo 13")
-        self.assertEqual(self.deps(CXX="g++-13", CMAKE_PREFIX_PATH="/opt/libraries"), "")
+    def test_tools_and_libraries_from_elsewhere_replace_outdated_ones(self):
+        self.package("libcapnp-dev", installed="0.1", candidate="0.1")
+        self.program("c++", "echo 12")
+        self.program("g++-16", "echo 16")
+        self.assertEqual(self.deps(CXX="g++-16", CMAKE_PREFIX_PATH="/opt/libraries"), "")
+
+    def test_old_or_missing_build_tools_stop_the_installation_and_the_remedy_is_printed(self):
+        self.package("libre2-dev")
+        self.program("c++", "echo 12")
+        self.program("cmake", "echo cmake version 3.25.1")
+        self.assertRegex(self.deps(status=1), r"(?s)GCC 12 is too old \(needs 16.*CMake 3.25.1 is too old \(needs 4.4.*scripts/toolchain")
+        for name in ("c++", "cmake"):
+            (self.root / "bin" / name).unlink()
+        self.assertRegex(self.deps(status=1), "(?s)GCC is missing.*CMake is missing.*scripts/toolchain")
+
+    def test_clang_needs_the_library_of_a_current_gcc(self):
+        self.package("clang-22")
+        self.program("g++", "echo 12")
+        self.assertIn("GCC 12 is too old", self.deps(CXX="scripts/clang++", status=1))
+        self.program("g++", "echo 16")
+        self.deps(CXX="scripts/clang++", installs="clang-22")
 
     def test_without_apt_the_minimums_are_listed_and_cmake_is_checked(self):
         (self.root / "bin/apt-get").unlink()
-        self.assertRegex(self.deps(status=1), "(?s)libcapnp-dev>=0.9.*cmake is missing")
-        self.program("cmake", "echo cmake version 3.22.1")
-        self.assertIn("cmake 3.22.1 is too old", self.deps(status=1))
+        self.assertIn("libcapnp-dev>=0.9", self.deps())
+        self.program("cmake", "echo cmake version 4.3.1")
+        self.assertIn("CMake 4.3.1 is too old", self.deps(status=1))
 
 
 class Configure(WithDirectory):
@@ -110,7 +125,7 @@ class Configure(WithDirectory):
         self.write(f"lib/pkgconfig/{name}.pc", f"includedir={self.root}/include\nName: {name}\nDescription: none\nVersion: {version}\n")
 
     def test_one_error_names_all_problems(self):
-        self.write("compiler.cmake", "set(CMAKE_CXX_COMPILER_ID GNU)\nset(CMAKE_CXX_COMPILER_VERSION 10.2)\n")
+        self.write("compiler.cmake", "set(CMAKE_CXX_COMPILER_ID GNU)\nset(CMAKE_CXX_COMPILER_VERSION 15.2)\n")
         self.write("include/asio.hpp", "")
         self.write("include/asio/version.hpp", "#define ASIO_VERSION 101801 // 1.18.1\n")
         self.write("include/nghttp2/nghttp2.h", "")
@@ -118,7 +133,7 @@ class Configure(WithDirectory):
         self.write("lib/cmake/CLI11/CLI11ConfigVersion.cmake", "set(PACKAGE_VERSION 1.9.1)\n")
         self.module("libnghttp2", "1.52.0")
         self.module("libcurl", "7.81.0")
-        of_command = {"GNU 10.2", "CapnProto", "asio 1.18.1", "CLI11 1.9.1"}
+        of_command = {"GNU 15.2", "CapnProto", "asio 1.18.1", "CLI11 1.9.1"}
         self.assertEqual(self.problems(TREE, f"-DCMAKE_PROJECT_INCLUDE={self.root}/compiler.cmake"),
                          of_command | {"libcurl 7.81.0", "libnghttp2 1.52.0"})
         self.module("libcurl", "8.0.0")
@@ -126,7 +141,7 @@ class Configure(WithDirectory):
         self.assertEqual(self.problems(TREE, "-DHOLDFAST_SERVER=OFF"), of_command)
 
     def test_another_project_needs_only_the_dependencies_of_the_library(self):
-        self.write("CMakeLists.txt", f'cmake_minimum_required(VERSION 3.25)\nproject(user NONE)\nadd_subdirectory("{TREE}" holdfast)\n')
+        self.write("CMakeLists.txt", f'cmake_minimum_required(VERSION 4.4)\nproject(user NONE)\nadd_subdirectory("{TREE}" holdfast)\n')
         self.assertEqual(self.problems(self.root, "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON"), {"CapnProto"})
 
     def test_the_table_has_the_cmake_version_of_the_project(self):
