@@ -45,7 +45,7 @@ def exclusive_build() -> Iterator[None]:
 
 
 def require_go() -> None:
-    """Raises Failed if Go is older than go.mod requires. Go 1.20 and earlier would report only compiler errors."""
+    """Raises Failed if Go is older than go.mod requires."""
     def release(version: str) -> list[int]:
         return [int(number) for number in re.findall(r"\d+", version)[:2]]
 
@@ -77,11 +77,14 @@ def build_go(name: str, overlay: Optional[dict[pathlib.Path, str]] = None) -> st
 
 
 def build_python() -> str:
-    """Returns the path of an interpreter that has the packages of requirements.txt."""
-    python = BUILD / "venv/bin/python"
+    """Returns the path of an interpreter that has the packages of requirements.txt.
+
+    The interpreter is based on the `python3` in PATH, because this script may run under a Python that is too old for the SDK."""
+    venv = BUILD / f"venv-{output_of(['python3', '--version']).split()[-1]}"
+    python = venv / "bin/python"
     with exclusive_build():
         if not python.with_name("pip").exists():
-            output_of([sys.executable, "-m", "venv", "--clear", str(BUILD / "venv")])
+            output_of(["python3", "-m", "venv", "--clear", str(venv)])
         output_of([str(python), "-m", "pip", "install", "--disable-pip-version-check", "-r", str(SOURCES / "requirements.txt")])
     return str(python)
 

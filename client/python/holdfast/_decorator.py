@@ -12,6 +12,7 @@ from . import _sync, aio
 from ._errors import LockBusyError, invalid
 from ._front import BaseClient
 from ._nesting import as_decorated_lock
+from ._values import signature
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -36,17 +37,17 @@ def _namer(option: str, name: Name, function: Function) -> Callable[..., str]:
         return name
     if not isinstance(name, str):
         raise invalid(f"{option} must be a string or a function, not {type(name).__name__}")
-    signature = inspect.signature(function)
+    declared = signature(function)
     try:
         fields = [re.split(r"[.\[]", field)[0] for _, field, _, _ in string.Formatter().parse(name) if field is not None]
     except ValueError as error:
         raise invalid(f"{option} {name!r} is not a format string: {error}; double a literal brace") from None
-    if unknown := [field for field in fields if field not in signature.parameters]:
+    if unknown := [field for field in fields if field not in declared.parameters]:
         raise invalid(f"{option} {name!r} contains {{{unknown[0]}}}, but the function has no such parameter: "
                       "name a parameter, or double a literal brace")
 
     def format_name(*args: Any, **kwargs: Any) -> str:
-        bound = signature.bind(*args, **kwargs)
+        bound = declared.bind(*args, **kwargs)
         bound.apply_defaults()
         text = name.format_map(bound.arguments)
         if _ADDRESS.search(text) and not all(isinstance(bound.arguments[field], str) for field in fields):
@@ -68,7 +69,7 @@ def _require_finished(result: T) -> T:
 
 
 def decorator(client: BaseClient, name: Name, skips: bool, options: dict[str, Any]) -> Callable[[Function], Function]:
-    inspect.signature(_sync.Client.lock).bind(client, name, **options)  # raises TypeError for a misspelled option
+    signature(_sync.Client.lock).bind(client, name, **options)  # raises TypeError for a misspelled option
     if skips:
         options = {"wait": 0, **options}
     if isinstance(also := options.get("also", ()), (str, bytes)):

@@ -96,8 +96,7 @@ def _is_caused_by_outage(error: BaseException | None, depth: int = 0) -> bool:
         return not error._is_misuse
     if isinstance(error, HoldfastError):
         return is_transient(error)
-    group = getattr(error, "exceptions", None)  # Python 3.10 has ExceptionGroup only as a backport.
-    causes = group if group and isinstance(group, tuple) else (getattr(error, "__cause__", None),)
+    causes = error.exceptions if isinstance(error, BaseExceptionGroup) else (error.__cause__,)
     return all(_is_caused_by_outage(cause, depth + 1) for cause in causes)
 
 

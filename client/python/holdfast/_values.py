@@ -1,10 +1,11 @@
 """Parses the text of settings and environment variables, and validates arguments."""
 from __future__ import annotations
 
+import annotationlib
 import inspect
 import math
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from fractions import Fraction
 from typing import TypeVar
 
@@ -85,16 +86,23 @@ def callback(name: str, value: T) -> T:
     return value
 
 
+def signature(function: Callable[..., object], *, follow_wrapped: bool = True) -> inspect.Signature:
+    """Accepts annotations with undefined names, such as a method's own class or an import under TYPE_CHECKING."""
+    return inspect.signature(function, follow_wrapped=follow_wrapped, annotation_format=annotationlib.Format.FORWARDREF)
+
+
 def require_function(name: str, value: object, argument: str) -> None:
     """Rejects a wrong signature early. The call would fail only after an election, or would use up a run."""
     if not callable(value):
         raise invalid(f"{name} must be a function, not {type(value).__name__}")
     try:
-        inspect.signature(value, follow_wrapped=False).bind(None)
+        declared = signature(value, follow_wrapped=False)
+    except (TypeError, ValueError):
+        return  # Some built-in functions have no signature, and an annotation can be invalid.
+    try:
+        declared.bind(None)
     except TypeError:
         raise invalid(f"{name} must accept one argument, {argument}") from None
-    except ValueError:
-        pass  # Some built-in functions have no signature.
 
 
 def names(name: str, values: Iterable[str]) -> list[str]:

@@ -1,7 +1,4 @@
-"""Ways to wait on the I/O thread. A deadline is a value of `now()`.
-
-`asyncio.wait_for()` is avoided, because it can swallow a cancellation before Python 3.12.
-"""
+"""Ways to wait on the I/O thread. A deadline is a value of `now()`."""
 from __future__ import annotations
 
 import asyncio

@@ -158,7 +158,7 @@ class _Block:
         self._loop = asyncio.get_running_loop()
         self._task = task
         self._has_cancelled = False
-        self._earlier_requests: int = getattr(self._task, "cancelling", int)()
+        self._earlier_requests = task.cancelling() if task else 0
 
     def interrupt(self) -> None:
         with contextlib.suppress(RuntimeError):  # The loop is closed.
@@ -169,9 +169,9 @@ class _Block:
             self._has_cancelled = self._task.cancel()
 
     def leave(self) -> bool:
-        """Returns True if only the loss has cancelled the task. Before Python 3.11, requests are not counted."""
+        """Returns True if only the loss has cancelled the task."""
         task, self._task = self._task, None
-        return self._has_cancelled and getattr(task, "uncancel", int)() <= self._earlier_requests
+        return self._has_cancelled and task is not None and task.uncancel() <= self._earlier_requests
 
 
 class _AnyioScope:

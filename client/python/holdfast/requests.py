@@ -11,7 +11,6 @@ from __future__ import annotations
 import contextlib
 import copy
 import functools
-import http.client
 import io
 import traceback
 from collections.abc import Callable, Iterable, Iterator
@@ -124,7 +123,7 @@ def _blocks(file: Any) -> Iterator[bytes]:
 
 
 def _failed_stage(causes: list[BaseException]) -> Stage | None:
-    """Returns None for an error that no instance caused. For a chunked body, requests 2.28 wraps only some errors."""
+    """Returns None for an error that no instance caused."""
     # ConnectTimeoutError includes a refused connection and a failed lookup.
     if any(isinstance(one, (ConnectTimeoutError, requests.ConnectTimeout)) for one in causes):
         return "connect"
@@ -132,7 +131,7 @@ def _failed_stage(causes: list[BaseException]) -> Stage | None:
     functions = (frame.f_code.co_name for one in causes for frame, _ in traceback.walk_tb(one.__traceback__))
     if any(map(is_certificate_error, causes)) or "do_handshake" in functions:
         return "handshake"
-    is_failure = isinstance(causes[0], (requests.ConnectionError, requests.Timeout, http.client.HTTPException))
+    is_failure = isinstance(causes[0], (requests.ConnectionError, requests.Timeout))
     return "exchange" if is_failure else None
 
 
@@ -172,7 +171,7 @@ def _watch_body(raw: Any, attempts: Attempts) -> None:
         shutdown()
 
     raw.stream, raw.close = watched_stream, watched_close
-    if hasattr(raw, "shutdown"):  # Since urllib3 2.3, another thread can cancel a read with this method.
+    if hasattr(raw, "shutdown"):  # Another thread can cancel a read with this method. A custom base may lack it.
         raw.shutdown = functools.partial(watched_shutdown, raw.shutdown)
     for name in ("read", "read1"):  # An application can bypass stream() through `response.raw`.
         if hasattr(raw, name):

@@ -3,7 +3,6 @@ import asyncio
 import contextlib
 import random
 import sys
-import unittest
 
 from sdk_case import PATIENCE, SdkCase, holdfast
 
@@ -78,7 +77,6 @@ class Interrupts(SdkCase):
 
         self.run_async(scenario)
 
-    @unittest.skipIf(sys.version_info < (3, 11), "older versions do not count cancellations")
     def test_a_loss_does_not_swallow_the_applications_cancellation(self):
         async def work(client):
             async with client.lock(self.name) as lock:

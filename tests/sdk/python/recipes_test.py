@@ -1,12 +1,8 @@
 """The parts of the recipes that depend on Python: signals, forks, task cancellation and wrong functions."""
 import asyncio
-import sys
 import threading
 
 from sdk_case import PATIENCE, SdkCase, holdfast
-
-if sys.version_info < (3, 11):
-    from exceptiongroup import ExceptionGroup
 
 
 class Recipes(SdkCase):

@@ -1,5 +1,4 @@
 """The base class of the Python SDK's tests. The tests of a class share one server."""
-import contextlib
 import json
 import os
 import pathlib
@@ -21,14 +20,6 @@ for variable in [name for name in os.environ if name.startswith("HOLDFAST_") and
 import holdfast.testing  # noqa: E402
 
 PATIENCE = 30
-
-if sys.version_info < (3, 11):
-    def enter_context(case: unittest.TestCase, manager: contextlib.AbstractContextManager[object]) -> object:
-        stack = contextlib.ExitStack()
-        case.addCleanup(stack.close)
-        return stack.enter_context(manager)
-
-    unittest.TestCase.enterContext = enter_context
 
 
 def create_certificate(folder, name):
@@ -82,7 +73,7 @@ class SdkCase(unittest.TestCase):
     def run_program(self, source, logs=""):
         """Runs a program that must succeed and log only `logs`, and returns its output. NAME is the test's name."""
         prelude = "import os, sys, threading, time, holdfast\nNAME = os.environ['NAME']\n"
-        # From Python 3.12, every fork of a process with threads causes a warning.
+        # Every fork of a process with threads causes a warning.
         filters = ["-W", "error::ResourceWarning", "-W", "ignore:This process:DeprecationWarning"]
         done = subprocess.run([sys.executable, *filters, "-c", prelude + textwrap.dedent(source)],
                               env=self.environment(), capture_output=True, text=True, timeout=120, check=False)

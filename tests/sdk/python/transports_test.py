@@ -9,7 +9,6 @@ import socket
 import ssl
 import tempfile
 import threading
-import unittest
 from unittest import mock
 
 import requests
@@ -279,7 +278,6 @@ class BlockingScenarios(Scenarios):
 class Requests(BlockingScenarios, SdkCase):
     error, broken, tls_error = requests.RequestException, ConnectionResetError, requests.exceptions.SSLError
 
-    @unittest.skipUnless(hasattr(urllib3.HTTPResponse, "shutdown"), "needs urllib3 2.3")
     def test_a_shutdown_is_a_cancellation_and_not_a_broken_connection(self) -> None:
         self.serve("a")
         self.open()

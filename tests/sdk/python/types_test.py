@@ -38,7 +38,7 @@ class Types(unittest.TestCase):
         programs += [TRANSPORTS.replace("LIBRARY", library) for library in ("httpx", "httpx2")]
         for number, program in enumerate(programs):
             (self.dir / f"program_{number}.py").write_text(program)
-        self.check("--python-version=3.10", SDK / "holdfast", *self.dir.glob("*.py"), *ROOT.glob("examples/**/*.py"))
+        self.check(SDK / "holdfast", *self.dir.glob("*.py"), *ROOT.glob("examples/**/*.py"))
 
     def test_an_application_passes_with_only_one_httpx_library(self) -> None:
         for library, missing in (("httpx", "httpx2"), ("httpx2", "httpx")):
