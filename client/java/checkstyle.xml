@@ -25,10 +25,6 @@
     <module name="EmptyStatement"/>
     <module name="EqualsHashCode"/>
     <module name="FallThrough"/>
-    <module name="IllegalToken">
-      <property name="tokens" value="LITERAL_SYNCHRONIZED"/>
-      <message key="illegal.token" value="synchronized pins virtual threads. Use a Monitor."/>
-    </module>
     <module name="NoFinalizer"/>
     <module name="StringLiteralEquality"/>
 

@@ -16,29 +16,27 @@
   </licenses>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Set this property to build outside the source tree. -->
     <holdfast.target>${project.basedir}/target</holdfast.target>
     <failIfNoTests>true</failIfNoTests>
 
-    <jackson.version>2.23.1</jackson.version>
+    <jackson.version>3.3.1</jackson.version>
     <junit.version>6.1.3</junit.version>
-    <!-- Before OkHttp 5, the artifact is named okhttp. -->
-    <okhttp.artifact>okhttp-jvm</okhttp.artifact>
     <okhttp.version>5.5.1</okhttp.version>
   </properties>
 
   <dependencies>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
       <version>${jackson.version}</version>
     </dependency>
     <!-- Only OkHttpTransport and HoldfastExtension need these two, and applications do not inherit them. -->
     <dependency>
       <groupId>com.squareup.okhttp3</groupId>
-      <artifactId>${okhttp.artifact}</artifactId>
+      <artifactId>okhttp-jvm</artifactId>
       <version>${okhttp.version}</version>
       <scope>provided</scope>
     </dependency>
@@ -59,6 +57,21 @@
   <build>
     <directory>${holdfast.target}</directory>
     <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <executions>
+          <execution>
+            <goals><goal>enforce</goal></goals>
+            <configuration>
+              <rules>
+                <requireMavenVersion><version>3.10</version></requireMavenVersion>
+                <requireJavaVersion><version>25</version></requireJavaVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.5.0</version>
@@ -99,7 +112,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.7.0</version>
         <configuration>
           <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
           <trimStackTrace>false</trimStackTrace>
@@ -112,7 +125,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-source-plugin</artifactId>
-        <version>3.4.0</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <goals><goal>jar-no-fork</goal></goals>

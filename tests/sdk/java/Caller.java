@@ -32,11 +32,10 @@ final class Caller implements AutoCloseable {
                 .install(builder).build();
     }
 
-    @SuppressWarnings("deprecation") // OkHttp 3 lacks the replacement of RequestBody.create.
     Message call(Message request) {
         try {
             RequestBody body = !request.has("body") ? null
-                    : RequestBody.create(null, request.text("body").getBytes(StandardCharsets.UTF_8));
+                    : RequestBody.create(request.text("body").getBytes(StandardCharsets.UTF_8));
             var builder = new Request.Builder().url(request.text("url")).method(request.text("method"), body);
             request.texts("headers").forEach(builder::header);
             Call call = http.newCall(builder.build());

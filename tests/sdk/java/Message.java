@@ -1,16 +1,16 @@
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.json.JsonFactory;
 
 /** A JSON object of the adapter protocol. Jackson's ObjectMapper would slow down every start of the JVM. */
 final class Message {
@@ -22,8 +22,8 @@ final class Message {
         return new Message().with(name, value);
     }
 
-    static Message parse(String line) throws IOException {
-        try (JsonParser parser = JSON.createParser(line)) {
+    static Message parse(String line) {
+        try (JsonParser parser = JSON.createParser(ObjectReadContext.empty(), line)) {
             parser.nextToken();
             return (Message) read(parser);
         }
@@ -76,20 +76,18 @@ final class Message {
     /** Writes one line to standard output, with a single call so that the lines of two threads do not mix. */
     void print() {
         var line = new ByteArrayOutputStream();
-        try (JsonGenerator generator = JSON.createGenerator(line)) {
+        try (JsonGenerator generator = JSON.createGenerator(ObjectWriteContext.empty(), line)) {
             write(generator, this);
             generator.writeRaw('\n');
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         System.out.write(line.toByteArray(), 0, line.size());
         System.out.flush();
     }
 
-    private static Object read(JsonParser parser) throws IOException {
+    private static Object read(JsonParser parser) {
         if (parser.hasToken(JsonToken.START_OBJECT)) {
             var message = new Message();
-            for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+            for (String name = parser.nextName(); name != null; name = parser.nextName()) {
                 parser.nextToken();
                 message.with(name, read(parser));
             }
@@ -103,31 +101,30 @@ final class Message {
             return items;
         }
         return switch (parser.currentToken()) {
-            case VALUE_STRING -> parser.getText();
+            case VALUE_STRING -> parser.getString();
             case VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> parser.getNumberValue();
             case VALUE_TRUE, VALUE_FALSE -> parser.getBooleanValue();
             default -> null;
         };
     }
 
-    private static void write(JsonGenerator generator, Object value) throws IOException {
-        if (value instanceof Message message) {
-            generator.writeStartObject();
-            for (var field : message.fields.entrySet()) {
-                generator.writeFieldName(field.getKey());
-                write(generator, field.getValue());
+    private static void write(JsonGenerator generator, Object value) {
+        switch (value) {
+            case Message message -> {
+                generator.writeStartObject();
+                message.fields.forEach((name, field) -> write(generator.writeName(name), field));
+                generator.writeEndObject();
             }
-            generator.writeEndObject();
-        } else if (value instanceof List<?> items) {
-            generator.writeStartArray();
-            for (Object item : items) {
-                write(generator, item);
+            case List<?> items -> {
+                generator.writeStartArray();
+                items.forEach(item -> write(generator, item));
+                generator.writeEndArray();
             }
-            generator.writeEndArray();
-        } else if (value instanceof byte[] bytes) {
-            generator.writeString(HexFormat.of().formatHex(bytes));
-        } else {
-            generator.writeObject(value);
+            case byte[] bytes -> generator.writeString(HexFormat.of().formatHex(bytes));
+            case Number number -> generator.writeNumber(number.toString());
+            case Boolean flag -> generator.writeBoolean(flag);
+            case null -> generator.writeNull();
+            default -> generator.writeString((String) value);
         }
     }
 }

@@ -1,6 +1,6 @@
 /** The Holdfast client. An application that uses {@code OkHttpTransport} also requires {@code okhttp3}. */
 module holdfast {
-    requires com.fasterxml.jackson.core;
+    requires tools.jackson.core;
 
     // With "transitive", an application would not compile without OkHttp. OkHttp makes okio readable.
     requires static okhttp3;

@@ -2,20 +2,21 @@ package holdfast;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.json.JsonFactory;
 
 /** A JSON value in the encoding of the HTTP API. A missing field reads as its type's default value. */
 final class Json {
@@ -111,21 +112,21 @@ final class Json {
     }
 
     static Json parse(byte[] text) throws IOException {
-        try (JsonParser parser = FACTORY.createParser(text)) {
+        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), text)) {
             if (parser.nextToken() != JsonToken.START_OBJECT) {
                 throw new IOException("not a JSON object");
             }
             return read(parser);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new IOException("malformed JSON"); // Jackson quotes the text, which can contain a secret.
         }
     }
 
-    private static Json read(JsonParser parser) throws IOException {
+    private static Json read(JsonParser parser) {
         switch (parser.currentToken()) {
             case START_OBJECT:
                 Json object = object();
-                for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+                for (String name = parser.nextName(); name != null; name = parser.nextName()) {
                     parser.nextToken();
                     object.put(name, read(parser));
                 }
@@ -137,7 +138,7 @@ final class Json {
                 }
                 return new Json(items);
             case VALUE_STRING:
-                return new Json(parser.getText());
+                return new Json(parser.getString());
             case VALUE_NUMBER_INT:
                 return new Json(parser.getNumberValue().longValue());
             case VALUE_TRUE, VALUE_FALSE:
@@ -149,32 +150,29 @@ final class Json {
 
     byte[] encode() {
         var output = new ByteArrayOutputStream();
-        try (JsonGenerator generator = FACTORY.createGenerator(output)) {
+        try (JsonGenerator generator = FACTORY.createGenerator(ObjectWriteContext.empty(), output)) {
             write(generator);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         return output.toByteArray();
     }
 
-    private void write(JsonGenerator generator) throws IOException {
-        if (value instanceof Map) {
-            generator.writeStartObject();
-            for (var field : fields().entrySet()) {
-                generator.writeFieldName(field.getKey());
-                field.getValue().write(generator);
+    private void write(JsonGenerator generator) {
+        switch (value) {
+            case Map<?, ?> _ -> {
+                generator.writeStartObject();
+                fields().forEach((name, field) -> field.write(generator.writeName(name)));
+                generator.writeEndObject();
             }
-            generator.writeEndObject();
-        } else if (value instanceof List<?> items) {
-            generator.writeStartArray();
-            for (Object item : items) {
-                ((Json) item).write(generator);
+            case List<?> items -> {
+                generator.writeStartArray();
+                items.forEach(item -> ((Json) item).write(generator));
+                generator.writeEndArray();
             }
-            generator.writeEndArray();
-        } else if (value instanceof Long number && number >>> 53 != 0) {
-            generator.writeString(Long.toUnsignedString(number));
-        } else {
-            generator.writeObject(value);
+            case Long number when number >>> 53 != 0 -> generator.writeString(Long.toUnsignedString(number));
+            case Long number -> generator.writeNumber(number);
+            case Boolean flag -> generator.writeBoolean(flag);
+            case null -> generator.writeNull();
+            default -> generator.writeString((String) value);
         }
     }
 }

@@ -6,10 +6,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
-/**
- * A mutex with a condition. The SDK never uses {@code synchronized}, which pins a virtual thread to its
- * carrier before Java 24. Follow {@link #enter} with {@code try (monitor)}.
- */
+/** A mutex with a condition. Follow {@link #enter} with {@code try (monitor)}. */
 final class Monitor implements AutoCloseable {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();

@@ -1,7 +1,6 @@
 package holdfast;
 
 import java.io.IOException;
-import java.lang.reflect.Method;
 import java.net.ProtocolException;
 import okhttp3.MediaType;
 import okhttp3.RequestBody;
@@ -15,10 +14,6 @@ import okio.Okio;
 
 /** Observes the bodies of requests and responses, to distinguish an instance's errors from the caller's. */
 final class OkHttpBodies {
-    // Null before OkHttp 3.14.
-    private static final Method IS_ONE_SHOT = findProperty("isOneShot");
-    private static final Method IS_DUPLEX = findProperty("isDuplex");
-
     /** Receives the events of a response body. Any event can repeat after the end of the body. */
     interface Reads {
         void started();
@@ -38,7 +33,7 @@ final class OkHttpBodies {
     /** A body of unknown length may read a stream, so a second attempt could send only a part of the body. */
     static boolean isRepeatable(RequestBody body) {
         try {
-            return body == null || body.contentLength() >= 0 && !has(body, IS_ONE_SHOT);
+            return body == null || body.contentLength() >= 0 && !body.isOneShot();
         } catch (IOException e) {
             return false;
         }
@@ -46,7 +41,7 @@ final class OkHttpBodies {
 
     /** Runs the callback if the body cannot be read or has another length than it declares. */
     static RequestBody observe(RequestBody body, Runnable onInvalid) {
-        return has(body, IS_DUPLEX) ? body : new RequestBody() {
+        return body.isDuplex() ? body : new RequestBody() {
             @Override
             public MediaType contentType() {
                 return body.contentType();
@@ -153,22 +148,6 @@ final class OkHttpBodies {
         private IOException failed(IOException error) {
             hasFailed |= !(error instanceof ProtocolException); // The body is longer than it declares.
             return error;
-        }
-    }
-
-    private static Method findProperty(String name) {
-        try {
-            return RequestBody.class.getMethod(name);
-        } catch (NoSuchMethodException e) {
-            return null;
-        }
-    }
-
-    private static boolean has(RequestBody body, Method property) {
-        try {
-            return property != null && (Boolean) property.invoke(body);
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("cannot call " + property, e);
         }
     }
 }

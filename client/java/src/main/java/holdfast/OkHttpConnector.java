@@ -121,18 +121,7 @@ final class OkHttpConnector {
     private boolean verify(String host, SSLSession session) {
         Alias alias = requiresServiceName ? null : find(host, session.getPeerPort());
         return settings.hostnameVerifier().verify(host, session)
-                || alias != null && settings.hostnameVerifier().verify(certified(alias.target()), session);
-    }
-
-    /** OkHttp 3 compares addresses as text, and the JDK lists a certificate's IPv6 addresses in full. */
-    private static String certified(Target target) {
-        String address = target.address();
-        try {
-            return address.contains(":") ? InetAddress.getByName("[" + address + "]").getHostAddress()
-                    : address;
-        } catch (UnknownHostException e) {
-            return address;
-        }
+                || alias != null && settings.hostnameVerifier().verify(alias.target().address(), session);
     }
 
     private final class AliasSocket extends Socket {

@@ -14,7 +14,7 @@ import okhttp3.OkHttpClient;
 
 /**
  * Lets OkHttp call services by name, such as {@code http://pay.service.holdfast/charge}. Other requests pass
- * through. See docs/internals/client-protocol.md#routing. The application must provide OkHttp 3.13 or later.
+ * through. See docs/internals/client-protocol.md#routing. The application must provide OkHttp 4.12 or later.
  *
  * <p>Each method that sets an option returns a changed copy.
  */
@@ -98,7 +98,7 @@ public final class OkHttpTransport {
                                 : client.async().resolver(name, options.apply(name)));
             }
             while (!resolver.isDone() && !Tasks.completes(resolver, Deadline.in(CANCELLATION_CHECK_MILLIS))) {
-                if (call.isCanceled()) { // OkHttp 3 has no callback for a cancellation.
+                if (call.isCanceled()) {
                     throw new IOException("the call was cancelled while resolving service " + service);
                 }
             }

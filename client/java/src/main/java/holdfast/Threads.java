@@ -126,7 +126,7 @@ final class Threads {
             return code.call();
         } finally {
             markApplicationCode(wasMarked);
-            useClassLoader(previous); // Java 25's common pool ignores this, and resets its threads later.
+            useClassLoader(previous); // The common pool ignores this, and resets its threads later.
         }
     }
 
@@ -163,7 +163,7 @@ final class Threads {
         return ancestor == context ? own : context;
     }
 
-    /** By default, the context class loader would depend on the JDK's version and on the current thread. */
+    /** By default, the context class loader of a new thread would be the system class loader. */
     private Thread daemon(String name, Runnable task) {
         var thread = new Daemon(name, task);
         thread.setDaemon(true);

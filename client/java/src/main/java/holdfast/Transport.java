@@ -18,8 +18,8 @@ import javax.net.ssl.SSLHandshakeException;
 /**
  * Sends single HTTP/1.1 attempts on the calling thread, and classifies their failures.
  *
- * <p>Java 17's HttpClient cannot implement the client protocol. It cannot close idle connections or connect
- * to a chosen address of a name, and it stops permanently if its selector fails to start a thread.
+ * <p>The JDK's HttpClient cannot implement the client protocol, because it cannot connect to a chosen address
+ * of a name.
  */
 final class Transport {
     private static final long CONNECT_MILLIS = 1000;

@@ -17,8 +17,8 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 /**
- * Libraries find an application's classes through the context class loader. A new thread gets the system
- * class loader on Java 25, and that of the thread that happens to start it on Java 17.
+ * Libraries find an application's classes through the context class loader. By default, a new thread of the
+ * SDK would get the system class loader.
  */
 class ClassLoaderTest extends ServerTestBase {
     @Test

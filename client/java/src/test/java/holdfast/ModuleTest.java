@@ -1,18 +1,14 @@
 package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import com.fasterxml.jackson.core.JsonFactory;
 import holdfast.testing.TestServer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.spi.ToolProvider;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.core.json.JsonFactory;
 
 /** Modular applications, which name no dependency of the SDK. */
 class ModuleTest extends ServerTestBase {
@@ -37,7 +33,6 @@ class ModuleTest extends ServerTestBase {
                     client.put("key", "value");
                     System.out.print(client.get("key").orElseThrow().text());
                 }""");
-        String roots = Runtime.version().feature() < 22 ? "app,jdk.crypto.ec" : "app";
         Programs.run(directory, "sh", "-ec", """
                 issue() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "$@"; }
                 issue -subj /CN=ca -keyout ca-key.pem -out ca.pem
@@ -46,24 +41,15 @@ class ModuleTest extends ServerTestBase {
                 """);
         try (var secured = TestServer.start("--require-client-cert", "--client-ca", directory + "/ca.pem",
                 "--cert", directory + "/cert.pem", "--key", directory + "/key.pem")) {
-            assertEquals("value", runInImage(modules, roots, secured.endpoint()));
-            if (!roots.equals("app")) {
-                Executable incomplete = () -> runWithOnly(modules, "app", secured.endpoint());
-                assertContains(assertThrows(AssertionError.class, incomplete).getMessage(), "jdk.crypto.ec");
-            }
+            assertEquals("value", runInImage(modules, secured.endpoint()));
         }
     }
 
     @Test
     void anApplicationThatRequiresOkHttpCallsAService() throws Exception {
         String libraries = ":" + Programs.locationOf(okhttp3.Call.class) + ":"
-                + Programs.locationOf(okio.Sink.class)
-                + Stream.of(System.getProperty("java.class.path").split(":"))
-                        .filter(jar -> jar.matches(".*/kotlin-stdlib-[\\d.]+jar")).map(jar -> ":" + jar)
-                        .collect(Collectors.joining());
-        // OkHttp 4 is an automatic module, so it cannot require Kotlin's library itself.
-        String kotlin = libraries.contains("/okhttp-4.") ? "requires kotlin.stdlib;" : "";
-        String modules = compile("requires okhttp3;" + kotlin, libraries, """
+                + Programs.locationOf(okio.Sink.class) + ":" + Programs.locationOf(kotlin.Unit.class);
+        String modules = compile("requires okhttp3;", libraries, """
                 try (var client = HoldfastClient.connect(arguments[0])) {
                     var http = OkHttpTransport.of(client).install(new okhttp3.OkHttpClient.Builder()).build();
                     var request = new okhttp3.Request.Builder().url(arguments[1]).build();
@@ -80,18 +66,14 @@ class ModuleTest extends ServerTestBase {
     }
 
     /** If the JDK lacks the files that jlink needs, hides the modules that the image would not contain. */
-    private String runInImage(String modules, String roots, String endpoint) throws Exception {
+    private String runInImage(String modules, String endpoint) throws Exception {
         if (!Files.exists(Path.of(System.getProperty("java.home"), "jmods"))) {
-            return runWithOnly(modules, roots, endpoint);
+            return Programs.java(directory, "-cp", ".", "--module-path", modules, "--limit-modules", "app",
+                    "--module", "app/app.Main", endpoint);
         }
-        runTool("jlink", "--module-path", modules, "--add-modules", roots, "--output", directory + "/image");
+        runTool("jlink", "--module-path", modules, "--add-modules", "app", "--output", directory + "/image");
         return Programs.run(directory, directory + "/image/bin/java", "-XX:TieredStopAtLevel=1", "--module",
                 "app/app.Main", endpoint);
-    }
-
-    private String runWithOnly(String modules, String roots, String endpoint) throws Exception {
-        return Programs.java(directory, "-cp", ".", "--module-path", modules, "--limit-modules", roots,
-                "--module", "app/app.Main", endpoint);
     }
 
     /** Returns the module path of the application. */

@@ -51,8 +51,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** The parts of the transport that are specific to OkHttp. tests/sdk/calls_test.py covers the policy. */
 class OkHttpTest extends ServerTestBase {
-    @SuppressWarnings("deprecation") // OkHttp 3 lacks the replacement.
-    private static final RequestBody EMPTY = RequestBody.create(null, new byte[0]);
+    private static final RequestBody EMPTY = RequestBody.create(new byte[0]);
 
     @FunctionalInterface
     private interface Responder {

@@ -3,19 +3,18 @@ package holdfast;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.fasterxml.jackson.core.JsonFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.core.json.JsonFactory;
 
 /** Follows the installation steps of README.md outside the checkout, for a modular application. */
 class PackageTest extends ServerTestBase {
@@ -25,7 +24,7 @@ class PackageTest extends ServerTestBase {
               <modelVersion>4.0.0</modelVersion>
               <groupId>example</groupId><artifactId>app</artifactId><version>1</version>
               <properties>
-                <maven.compiler.release>17</maven.compiler.release>
+                <maven.compiler.release>25</maven.compiler.release>
                 <argLine>--add-reads=holdfast=ALL-UNNAMED</argLine>
               </properties>
               <dependencies>
@@ -36,7 +35,6 @@ class PackageTest extends ServerTestBase {
                 </dependency>
               </dependencies>
               <build>
-                <pluginManagement><plugins>%s</plugins></pluginManagement>
                 <plugins><plugin>
                   <artifactId>maven-compiler-plugin</artifactId>
                   <configuration><compilerArgs><arg>${argLine}</arg></compilerArgs></configuration>
@@ -73,7 +71,7 @@ class PackageTest extends ServerTestBase {
     @Timeout(360)
     void anApplicationUsesTheJarsThatACloneInstalls() throws Exception {
         Files.writeString(directory.resolve("pom.xml"), APPLICATION.formatted(readmeBlock("xml", "<dep"),
-                Test.class.getPackage().getImplementationVersion(), pinnedPlugins()));
+                Test.class.getPackage().getImplementationVersion()));
         write("src/main/java/module-info.java", "module app { requires holdfast; }");
         write("src/main/java/app/Example.java", "package app;"
                 + readmeBlock("java", "class Example").replace("127.0.0.1:2379", server.endpoint()));
@@ -92,13 +90,6 @@ class PackageTest extends ServerTestBase {
     private void write(String file, String text) throws IOException {
         Files.createDirectories(directory.resolve(file).getParent());
         Files.writeString(directory.resolve(file), text);
-    }
-
-    /** Returns the SDK's versions of the plugins, because the defaults of Maven 3.8 predate modules. */
-    private static String pinnedPlugins() throws IOException {
-        return Pattern.compile("<artifactId>maven-\\w+-plugin</artifactId>\\s*<version>.*</version>")
-                .matcher(Files.readString(Path.of("pom.xml"))).results()
-                .map(plugin -> "<plugin>" + plugin.group() + "</plugin>").collect(Collectors.joining());
     }
 
     private static String readmeBlock(String language, String part) throws IOException {

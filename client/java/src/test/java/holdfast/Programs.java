@@ -39,12 +39,7 @@ final class Programs {
 
     /** Runs a main class or a source file with the class path of the tests. */
     static String java(Path directory, String... arguments) throws IOException, InterruptedException {
-        return java(Path.of(System.getProperty("java.home"), "bin", "java"), directory, arguments);
-    }
-
-    static String java(Path program, Path directory, String... arguments)
-            throws IOException, InterruptedException {
-        Stream<String> java = Stream.of(program.toString(),
+        Stream<String> java = Stream.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", System.getProperty("java.class.path"));
         return run(directory, Stream.concat(java, Stream.of(arguments)).toArray(String[]::new));
     }

@@ -1,10 +1,8 @@
 package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -34,11 +32,8 @@ class RuntimeTest extends ServerTestBase {
 
     @Test
     void blockingCallsDoNotPinVirtualThreads() throws Exception {
-        String java = System.getenv().getOrDefault("SDK_JAVA_21", "");
-        assumeTrue(!java.isEmpty(), "install micromamba, or set SDK_JAVA_21 to the java program of JDK 21");
-        String output = Programs.java(Path.of(java), directory, "-Djdk.virtualThreadScheduler.maxPoolSize=1",
-                "-Djdk.tracePinnedThreads=full", OnOneCarrier.class.getName(), server.endpoint(), name);
-        assertFalse(output.contains("<== monitors"), output);
+        Programs.java(directory, "-Djdk.virtualThreadScheduler.maxPoolSize=1", OnOneCarrier.class.getName(),
+                server.endpoint(), name);
     }
 
     /** Limits its address space so that no further stack fits, because root is exempt from RLIMIT_NPROC. */
@@ -115,7 +110,6 @@ class RuntimeTest extends ServerTestBase {
     /** A call that pins the only carrier keeps every other virtual thread from running. */
     static final class OnOneCarrier {
         public static void main(String[] arguments) throws Exception {
-            assertEquals(21, Runtime.version().feature());
             String name = arguments[1];
             HoldfastClient client = builder(arguments[0]).build();
             Watch<Revision> watch = client.watch(name + "idle");
@@ -130,10 +124,10 @@ class RuntimeTest extends ServerTestBase {
                     () -> stuck.follow(name), () -> stuck.resolver(name), () -> handshaking.get(name));
             for (Executable call : calls) {
                 var blocked = new FutureTask<>(() -> assertThrows(InterruptedException.class, call));
-                Thread thread = startVirtual(blocked);
+                Thread thread = Thread.startVirtualThread(blocked);
                 eventually("the call waits", () -> thread.getState() != Thread.State.RUNNABLE);
                 var other = new FutureTask<>(() -> client.put(name, "v"));
-                startVirtual(other);
+                Thread.startVirtualThread(other);
                 assertTrue(await(other) > 0);
                 thread.interrupt();
                 await(blocked);
@@ -143,12 +137,8 @@ class RuntimeTest extends ServerTestBase {
                 lock.close();
                 client.close();
             }, null);
-            startVirtual(closing);
+            Thread.startVirtualThread(closing);
             await(closing);
-        }
-
-        private static Thread startVirtual(Runnable task) throws ReflectiveOperationException {
-            return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
         }
     }
 }

@@ -2,7 +2,6 @@ package holdfast.testing;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import holdfast.HoldfastClient;
 import java.io.IOException;
 import java.io.InputStream;
@@ -18,6 +17,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import tools.jackson.core.io.JsonStringEncoder;
 
 /**
  * A real cluster of one member, for the tests of programs that use Holdfast. The server runs
@@ -126,7 +126,8 @@ public final class TestServer implements AutoCloseable {
      * @throws IllegalStateException if the lock is not held
      */
     public void loseLock(String name) throws IOException, InterruptedException {
-        String quoted = new String(JsonStringEncoder.getInstance().quoteAsString(name));
+        var quoted = new StringBuilder();
+        JsonStringEncoder.getInstance().quoteAsString(name, quoted);
         String body = "{\"lock\": \"" + quoted + "\", \"atOnce\": true, \"by\": \"test\"}";
         // HttpClient would add the module java.net.http to the runtime image of every application.
         var request = (HttpURLConnection) URI.create("http://" + endpoint + "/v1/locks/unlock").toURL()

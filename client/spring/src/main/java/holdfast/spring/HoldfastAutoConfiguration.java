@@ -32,7 +32,7 @@ import org.springframework.http.client.ClientHttpRequestInterceptor;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.util.function.SingletonSupplier;
 
-/** Uses only the types that have the same name in Boot 3.5 and Boot 4. */
+/** Defines the beans of the starter. Each nested configuration needs an optional library. */
 @AutoConfiguration
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
 public class HoldfastAutoConfiguration {

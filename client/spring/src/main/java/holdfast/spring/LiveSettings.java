@@ -19,6 +19,7 @@ import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.env.DefaultPropertiesPropertySource;
 import org.springframework.boot.logging.LogLevel;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.Ordered;
@@ -39,8 +40,6 @@ import org.springframework.util.Assert;
 final class LiveSettings implements InstantiationAwareBeanPostProcessor, PriorityOrdered,
         SmartInitializingSingleton, DisposableBean {
     private static final long RETRY_SECONDS = 2;
-    /** Boot 4 has moved the class that defines this name. */
-    private static final String DEFAULTS = "defaultProperties";
 
     private final ConfigurableApplicationContext context;
     private final MutablePropertySources sources;
@@ -84,10 +83,10 @@ final class LiveSettings implements InstantiationAwareBeanPostProcessor, Priorit
     private void start() {
         // Spring Cloud passes only the default properties and the command line to a refresh.
         Map<String, Object> defaults = new HashMap<>(Map.of(SettingsImport.FOLLOWING, true));
-        if (sources.remove(DEFAULTS) instanceof MapPropertySource existing) {
+        if (sources.remove(DefaultPropertiesPropertySource.NAME) instanceof MapPropertySource existing) {
             defaults.putAll(existing.getSource());
         }
-        sources.addLast(new MapPropertySource(DEFAULTS, defaults));
+        sources.addLast(new MapPropertySource(DefaultPropertiesPropertySource.NAME, defaults));
         binding = new TrialBinding(context);
         SettingsImport.Layers layers = imported.layers();
         try {

@@ -99,7 +99,7 @@ final class ServiceLifecycle implements SmartLifecycle {
 
     private void register() {
         Environment environment = context.getEnvironment();
-        // Boot 4 has moved WebServerInitializedEvent, but both versions set this property.
+        // Unlike WebServerInitializedEvent, this property needs no dependency on Boot's web server module.
         int port = options.port() != null ? options.port()
                 : environment.getProperty("local.server.port", Integer.class, 0);
         if (!options.enabled() || port <= 0 || name().isEmpty()) {

@@ -1,9 +1,6 @@
 package holdfast.spring;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
 import holdfast.Snapshot;
-import java.io.IOException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -18,6 +15,10 @@ import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.Environment;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.PropertySource;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /** An immutable copy of the merged layers. The key {@code PREFIX/pool/size} becomes {@code pool.size}. */
 final class SettingsSource extends MapPropertySource {
@@ -107,12 +108,12 @@ final class SettingsSource extends MapPropertySource {
         if (!text.stripLeading().startsWith("[")) {
             return Optional.empty();
         }
-        try (JsonParser parser = JSON.createParser(text)) {
+        try (JsonParser parser = JSON.createParser(ObjectReadContext.empty(), text)) {
             Map<String, Object> elements = new LinkedHashMap<>();
             parser.nextToken();
             flatten(name, parser, elements);
             return parser.nextToken() == null ? Optional.of(elements) : Optional.empty();
-        } catch (IOException notJson) {
+        } catch (JacksonException notJson) {
             // Spring would split the text at its commas, and keep the brackets and quotes.
             if (LIST_START.matcher(text).lookingAt() && text.strip().endsWith("]")) {
                 throw new IllegalArgumentException(name + " looks like a list, but is not valid JSON");
@@ -122,7 +123,7 @@ final class SettingsSource extends MapPropertySource {
     }
 
     /** Follows Spring's rules for YAML, in which a null and an empty list are empty strings. */
-    private static void flatten(String name, JsonParser parser, Map<String, Object> into) throws IOException {
+    private static void flatten(String name, JsonParser parser, Map<String, Object> into) {
         if (!parser.currentToken().isStructStart()) {
             into.put(name, parser.getValueAsString(""));
             return;
