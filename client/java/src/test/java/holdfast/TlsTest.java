@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -75,6 +76,28 @@ class TlsTest extends ServerTestBase {
                 + Files.readString(directory.resolve("cert.pem"));
         Path file = Files.writeString(directory.resolve("cert.pem"), "\uFEFF" + text.replace("\n", "\r\n"));
         assertConnects(withKey(file.toString()));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"\n", "\r\n", " \n", "\n    ", " "})
+    void aBundleYieldsAllItsCertificatesInOrder(String lineEnd) throws Exception {
+        Path ca = certs.resolve("ca.pem");
+        Path cert = certs.resolve("cert.pem");
+        String text = "0 s:CN=test\n" + Files.readString(cert) + "----- the key -----\n"
+                + Files.readString(certs.resolve("key.pem")) + Files.readString(ca).strip();
+        Path file = Files.writeString(directory.resolve("bundle.pem"), text.replace("\n", lineEnd));
+        assertEquals(List.of("CN=test", "CN=ca"), Pem.certificates("CA", file).stream()
+                .map(one -> ((X509Certificate) one).getSubjectX500Principal().getName()).toList());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "AAAA\n", "MIIB\n", "not base64!\n"})
+    void aDamagedBlockIsNotSkipped(String content) throws Exception {
+        String block = "-----BEGIN %1$s-----\n" + content + "-----END %1$s-----\n";
+        Path file = Files.writeString(directory.resolve("ca.pem"), Files.readString(certs.resolve("ca.pem"))
+                + block.formatted("CERTIFICATE") + block.formatted("X509 CRL"));
+        assertInvalid("is damaged", () -> Pem.certificates("CA", file));
+        assertInvalid("is damaged", () -> Pem.revocationLists(file));
     }
 
     @Test
