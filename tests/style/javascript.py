@@ -16,7 +16,7 @@ import check
 SUFFIXES = (".js", ".mjs", ".cjs", ".ts")
 SDK = "client/js/"
 TYPE_OPTIONS = {"strict": True, "allowJs": True, "checkJs": True, "noEmit": True, "skipLibCheck": True,
-                "target": "es2022", "lib": ["es2022"], "module": "node16", "types": ["node"], "paths": {"holdfast": ["./src/index.ts"]}}
+                "target": "es2025", "lib": ["es2025"], "module": "nodenext", "types": ["node"], "paths": {"holdfast": ["./src/index.ts"]}}
 
 
 def linted_with_console(root):

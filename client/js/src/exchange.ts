@@ -25,9 +25,8 @@ export class Exchange {
 
   readonly #request: ClientRequest;
   readonly #member: Member;
-  readonly #head: Promise<IncomingMessage>;
+  readonly #head = Promise.withResolvers<IncomingMessage>();
   readonly #unlinkSignal: () => void;
-  #rejectHead: (error: Error) => void = ignore;
   #cancelTimer = ignore;
   #cancelConnectTimer = ignore;
   #response: IncomingMessage | undefined;
@@ -39,12 +38,9 @@ export class Exchange {
   constructor(request: ClientRequest, member: Member, body: string, signal: Signal, connectMs: number) {
     this.#request = request;
     this.#member = member;
-    this.#head = new Promise((resolve, reject) => {
-      this.#rejectHead = reject;
-      request.on("response", (response) => {
-        // setEncoding() holds back a character that is split between chunks.
-        resolve(this.#response = response.setEncoding("utf8").on("error", ignore));
-      });
+    request.on("response", (response) => {
+      // setEncoding() holds back a character that is split between chunks.
+      this.#head.resolve(this.#response = response.setEncoding("utf8").on("error", ignore));
     });
     request.on("error", (error) => {
       this.#endConnect(true);
@@ -71,18 +67,18 @@ export class Exchange {
   }
 
   async status(): Promise<number> {
-    return (await this.#head).statusCode ?? 0;
+    return (await this.#head.promise).statusCode ?? 0;
   }
 
   /** Returns the next part of the body, or undefined at its end. Unread input stays in the socket. */
   async read(): Promise<string | undefined> {
-    this.#chunks ??= (await this.#head)[Symbol.asyncIterator]();
+    this.#chunks ??= (await this.#head.promise)[Symbol.asyncIterator]();
     return (await this.#chunks.next()).value;
   }
 
   /** Returns the whole body, or undefined if the body is not JSON. */
   async readJson(): Promise<unknown> {
-    const response = await this.#head;
+    const response = await this.#head.promise;
     let text = "";
     // Events take less CPU time than the iterator of read().
     response.on("data", (chunk: string) => { text += chunk; });
@@ -154,7 +150,7 @@ export class Exchange {
   #fail(error: Error): void {
     this.#endConnect(false);
     this.#error ??= error;
-    this.#rejectHead(error);
+    this.#head.reject(error);
     // After a complete response, the connection may already serve another request.
     if (!this.#response?.complete) this.#request.destroy();
   }

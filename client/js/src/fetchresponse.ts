@@ -30,6 +30,8 @@ const droppedBodies = new FinalizationRegistry<ReadableStreamDefaultReader<Uint8
   reader.cancel().catch(ignore);
 });
 
+type Chunk = Uint8Array<ArrayBuffer>;
+
 /** One attempt, which has at most one outcome. */
 export interface Call extends OpenCall {
   readonly record: (outcome: Outcome) => void;
@@ -120,7 +122,7 @@ async function* inflate(source: Readable): AsyncGenerator<Buffer> {
  * Returns a stream that the connection references only during a read. If the application drops that stream,
  * the garbage collector cancels `body`, which closes the connection.
  */
-function collectable(body: ReadableStream<Uint8Array>, stalls: StallDetector): ReadableStream<Uint8Array> {
+function collectable(body: ReadableStream<Chunk>, stalls: StallDetector): ReadableStream<Uint8Array> {
   const reader = body.getReader();
   const stream = new ReadableStream({
     type: "bytes",
@@ -130,7 +132,7 @@ function collectable(body: ReadableStream<Uint8Array>, stalls: StallDetector): R
       stalls.readStartedAt = undefined;
       if (done) {
         controller.close();
-        (controller.byobRequest as { respond(bytes: number): void } | null | undefined)?.respond(0);
+        controller.byobRequest?.respond(0);
       } else {
         controller.enqueue(value);
       }
@@ -142,7 +144,7 @@ function collectable(body: ReadableStream<Uint8Array>, stalls: StallDetector): R
 }
 
 function toStream(message: IncomingMessage, source: Readable, request: Request, stalls: StallDetector,
-  record: (outcome: Outcome | undefined) => void): ReadableStream<Uint8Array> {
+  record: (outcome: Outcome | undefined) => void): ReadableStream<Chunk> {
   let isOpen = true;
   let unlink = ignore;
   const finish = (outcome: Outcome | undefined, report = ignore): void => {
@@ -154,7 +156,7 @@ function toStream(message: IncomingMessage, source: Readable, request: Request, 
     source.destroy();
     message.destroy(); // The connection of a complete message stays in the pool.
   };
-  return new ReadableStream<Uint8Array>({
+  return new ReadableStream<Chunk>({
     start(controller) {
       const fail = (outcome: Outcome | undefined, error: unknown): void =>
         finish(outcome, () => controller.error(error));
@@ -177,5 +179,5 @@ function toStream(message: IncomingMessage, source: Readable, request: Request, 
     },
     pull() { source.resume(); },
     cancel() { finish(stalls.outcomeOf("cancellation")); },
-  }, { highWaterMark: BUFFER_BYTES, size: (chunk) => chunk?.length ?? 0 });
+  }, { highWaterMark: BUFFER_BYTES, size: (chunk) => chunk.length });
 }

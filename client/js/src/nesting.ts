@@ -10,30 +10,22 @@ const MAX_OWN_HOLDS = 16;
 /** One callback under a lock. Its timers and sockets can outlive the callback, which then clears `hold`. */
 interface Frame { hold: Hold | undefined }
 
-interface Tracking {
-  /** The outermost frame is first. A list never changes, because concurrent tasks share it. */
-  readonly frames: AsyncLocalStorage<readonly Frame[]>;
-  runningCallbacks: number;
-}
+/** The outermost frame is first. A list never changes, because concurrent tasks share it. */
+type Frames = AsyncLocalStorage<readonly Frame[]>;
 
 // All copies of the SDK share the frames, so that a listener leaves the holds of every client. The copies
-// can have different versions, so change the key if the meaning of Tracking, Frame or `hold.core` changes.
-const TRACKING = Symbol.for("holdfast.nesting");
-const tracking = (globalThis as { [TRACKING]?: Tracking })[TRACKING]
-  ??= { frames: new AsyncLocalStorage(), runningCallbacks: 0 };
-const { frames } = tracking;
+// can have different versions, so change the key if the meaning of Frames, Frame or `hold.core` changes.
+const FRAMES = Symbol.for("holdfast.frames");
+const frames = (globalThis as { [FRAMES]?: Frames })[FRAMES] ??= new AsyncLocalStorage();
 
 /** Nests the requests of the callback, and of the tasks that it starts, in the hold. */
 export async function runInside<T>(hold: Hold, callback: () => Promise<T>): Promise<T> {
   const frame: Frame = { hold };
   const outer = frames.getStore()?.filter((one) => one.hold) ?? [];
-  tracking.runningCallbacks++;
   try {
     return await frames.run([...outer, frame], callback);
   } finally {
     frame.hold = undefined;
-    // Before Node 24, an enabled storage slows down every promise of the process.
-    if (--tracking.runningCallbacks === 0) frames.disable();
   }
 }
 

@@ -9,7 +9,7 @@ const MAX_TEXT_LENGTH = 200;
 /** Never throws. A JavaScript caller can pass any value, such as an error, which counts as its type name. */
 export function failed(text: unknown): Reason {
   const full = typeof text === "string" ? text : typeName(text);
-  return { kind: "failed", text: full.slice(0, MAX_TEXT_LENGTH).replace(/\p{Surrogate}/gu, "\uFFFD") };
+  return { kind: "failed", text: full.slice(0, MAX_TEXT_LENGTH).toWellFormed() };
 }
 
 /** Returns the reason for a value that the work has thrown, or undefined for a cancellation. */

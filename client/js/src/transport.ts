@@ -56,8 +56,8 @@ export class Transport {
   #connectTimeMs = 0;
 
   constructor(tls: Tls | undefined, clientName: string, holdsLock: () => boolean) {
-    // The round trip through bytes replaces a lone surrogate, which cannot be percent-encoded.
-    this.#clientName = encodeURIComponent(Buffer.from(clientName.slice(0, 256)).toString());
+    // A lone surrogate cannot be percent-encoded.
+    this.#clientName = encodeURIComponent(clientName.slice(0, 256).toWellFormed());
     this.#tls = tls;
     this.#holdsLock = holdsLock;
   }

@@ -29,7 +29,7 @@ export function isObject(value: unknown): value is Record<string, unknown> {
 
 export const text: Check = (name, value) => {
   expecting("a string", (given) => typeof given === "string")(name, value);
-  if (/\p{Surrogate}/u.test(value as string)) {
+  if (!(value as string).isWellFormed()) {
     throw invalid(`${name} contains an unpaired surrogate, which UTF-8 cannot encode`);
   }
 };

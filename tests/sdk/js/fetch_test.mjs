@@ -100,7 +100,7 @@ describeWithMember("fetch", (member) => {
       ...["manual", "error"].map((redirect) => ["/status/302?location=/echo", () => ({ redirect })]),
       [`/status/307?location=http://${other}/echo`, post], ["/status/302?location=data:,text"], ["/loop"],
       ...["gzip", "deflate", "br", "unknown", "x-gzip"].map((name) => [`/encoded/${name}`]), ["/cut"],
-      ["/deflate/empty"],
+      ["/encoded/deflate,gzip"], ["/deflate/raw"], ["/deflate/empty"],
     ];
     const direct = `http://${endpoint}`;
     for (const [path, init = () => undefined] of cases) {
@@ -109,9 +109,6 @@ describeWithMember("fetch", (member) => {
         assert.deepEqual({ path, ...await observe(() => call(...args()), origin) }, expected);
       }
     }
-    // The global fetch of Node.js 18 decodes several encodings in the wrong order, and rejects raw deflate.
-    assert.ok(await (await call(`${origin}/deflate/raw`)).text() === LARGE);
-    assert.equal(await (await call(`${origin}/encoded/deflate,gzip`)).text(), "twice");
     await assert.rejects((await call(`${origin}/deflate/damaged`)).text(), { message: "terminated" });
   });
 

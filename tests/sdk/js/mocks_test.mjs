@@ -10,7 +10,6 @@ import importMock from "../mocks/import.mjs";
 import { APP, describeWithMember, LIMIT_MS, LONG_TTL_MS, serve, until } from "./fixtures.mjs";
 
 const requireMock = createRequire(join(APP, "../mocks/"));
-const LIBRARIES = requireMock("./package.json").devDependencies;
 const OPTIONS = { timeoutMs: LIMIT_MS, discover: false };
 
 /** Loads a new copy of the SDK. In a sandbox, it shares only Node's built-in modules, as under Jest. */
@@ -36,14 +35,14 @@ const HTTP_MOCKS = {
     const { http, HttpResponse } = await importMock("msw");
     const { setupServer } = await importMock("msw/node");
     const server = setupServer(http.get(url, () => HttpResponse.text("mocked")));
-    server.listen({ onUnhandledRequest: "error", onUnhandledFrame: "error" }); // for msw 2 and 3
+    server.listen({ onUnhandledFrame: "error" });
     test.after(() => server.close());
   },
   async nock(test, url, endpoint) {
     const { default: nock } = await importMock("nock");
     nock.disableNetConnect();
     // nock 15 intercepts every socket of the process, so the README tells users to allow the member.
-    if (parseInt(LIBRARIES.nock) >= 15) nock.enableNetConnect((host) => host === endpoint);
+    nock.enableNetConnect((host) => host === endpoint);
     nock(url).get("/").reply(200, "mocked");
     test.after(() => nock.restore());
   },

@@ -4,7 +4,7 @@ import { it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LockLostError } from "holdfast";
 import { connectToFake } from "./fake_member.mjs";
-import { describeWithMember, LONG_TTL_MS, runInChild } from "./fixtures.mjs";
+import { describeWithMember, LONG_TTL_MS } from "./fixtures.mjs";
 
 const OPTIONS = { ttlMs: LONG_TTL_MS };
 
@@ -101,9 +101,4 @@ describeWithMember("nesting", (server) => {
     }
     await assert.rejects(server.connect(test).lock("a", options), /another client/);
   });
-
-  it("promises are not tracked after the last callback", () => runInChild(async ({ Client, assert }) => {
-    await new Client().withLock("tracked", () => {});
-    assert.deepEqual(Object.getOwnPropertySymbols(Promise.resolve()), []);
-  }, { HOLDFAST_ENDPOINTS: server.endpoint }));
 });

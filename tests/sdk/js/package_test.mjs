@@ -108,7 +108,7 @@ describeWithMember("package", (member) => {
       return `readme${index}.mts`;
     });
     writeFileSync(join(project, "types.cts"), TYPE_CHECKS);
-    const options = ["--strict", "--module", "node16", "--target", "es2022", "--lib", "es2022"];
+    const options = ["--strict", "--module", "nodenext", "--target", "es2025", "--lib", "es2025"];
     await run(join(TOOLS, ".bin/tsc"), [...options, ...files, "types.cts"], { cwd: project });
     for (const [index, expected] of README_OUTPUT.entries()) {
       assert.match(await runNode(project, `readme${index}.mjs`), expected);
