@@ -1,9 +1,9 @@
 # Bundles the web console, and writes a C++ file that defines embedded_console() of rpc/http/console_bundle.h:
 #   cmake -DENABLED=ON -DSOURCE=console -DWORK=dir -DOUTPUT=file.cc -DLICENSES=file.txt -P EmbedConsole.cmake
-# If the npm packages are not available, the script warns and embeds empty files. An error in the console's own code is fatal.
+# Without Node.js 26 or the npm packages, the script warns and embeds empty files. An error in the console's own code is fatal.
 # LICENSES receives the licences of the bundled libraries, and exists only if the console is embedded.
 # Several builds may share WORK.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/NpmInstall.cmake)
 
 set(modules ${WORK}/modules)
@@ -61,7 +61,7 @@ holdfast::rpc::http::ConsoleBundle holdfast::rpc::http::embedded_console() {
 ")
 endfunction()
 
-# Brings the bundle up to date. Sets the variable `error` if the npm packages are not available.
+# Brings the bundle up to date. Sets the variable `error` if Node.js or the npm packages are not available.
 function(update_bundle error)
   set(${error} "" PARENT_SCOPE)
   hash_sources(hash)

@@ -1,7 +1,7 @@
 # Installs the npm packages of the web console or the TypeScript SDK outside the source tree. Include this file in a
 # script, or run it to install the test tools too and to fail if that is not possible:
 #   cmake -DSOURCE=console -DMODULES=dir -P NpmInstall.cmake
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # holdfast_npm_install(SOURCE MODULES SECONDS ERROR [option...]): runs "npm ci" in MODULES for at most SECONDS, unless
 # MODULES already has the packages of the lock file in SOURCE. Sets the variable ERROR to the reason for a failure, or to
@@ -15,15 +15,15 @@ function(holdfast_npm_install source modules seconds error)
   find_program(NODE node)
   find_program(NPM npm)
   if(NOT NODE OR NOT NPM)
-    set(${error} "Node.js or npm is not installed. Run scripts/deps." PARENT_SCOPE)
-    return()
-  endif()
-  if(EXISTS ${stamp})
+    set(${error} "Node.js or npm is not installed. Install Node.js 26 or later, with npm." PARENT_SCOPE)
     return()
   endif()
   execute_process(COMMAND ${NODE} -p process.versions.node OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE)
-  if(version VERSION_LESS 18)
-    set(${error} "Node.js 18 or later is required, and ${NODE} is version ${version}." PARENT_SCOPE)
+  if(version VERSION_LESS 26)
+    set(${error} "Node.js 26 or later is required, but ${NODE} is version ${version}." PARENT_SCOPE)
+    return()
+  endif()
+  if(EXISTS ${stamp})
     return()
   endif()
 

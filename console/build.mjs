@@ -23,7 +23,7 @@ const { outputFiles } = await esbuild
     bundle: true,
     minify: true,
     format: "esm",
-    target: "es2022",
+    target: "es2024",
     write: false,
   })
   .catch(() => process.exit(1)); // esbuild has printed the errors.

@@ -1,4 +1,4 @@
-"""The build of the web console when npm is missing, fails or works. A small console and a fake npm keep the test offline."""
+"""The build of the web console with an old Node.js, and when npm is missing, fails or works. A fake npm keeps the test offline."""
 import os
 import pathlib
 import shutil
@@ -9,9 +9,10 @@ import unittest
 TREE = pathlib.Path(__file__).resolve().parents[2]
 CMAKE = shutil.which("cmake")
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(example CXX)
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 option(HOLDFAST_CONSOLE "" ON)
 set_property(GLOBAL PROPERTY JOB_POOLS compilers=1)
 add_subdirectory(console)
@@ -95,6 +96,15 @@ class Build(unittest.TestCase):
         self.assertNotIn("Warning", self.build())
         self.assertEqual(self.embedded(), b"")
         self.package(succeeds=False)
+
+    def test_an_old_node_omits_the_console_with_a_warning(self):
+        self.set_npm(WORKING_NPM)
+        node = self.root / "bin/node"
+        node.unlink()
+        node.write_text("#!/bin/sh\necho 25.9.0\n")
+        node.chmod(0o755)
+        self.assertRegex(self.build(), "built without the web console.*Node.js 26 or later is required.*is version 25.9.0")
+        self.assertEqual(self.embedded(), b"")
 
     def test_a_change_compiles_one_file_and_downloads_nothing(self):
         self.set_npm(WORKING_NPM)
