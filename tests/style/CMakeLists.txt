@@ -7,10 +7,13 @@ function(holdfast_lint_test name)
 endfunction()
 set(python ${Python3_EXECUTABLE} -B)
 
-foreach(rule include_edges sizes banned_words folder_readmes headers shared_names one_way_in log_events formatting python_types
+foreach(rule include_edges sizes banned_words folder_readmes headers shared_names one_way_in log_events python_types
         method_members python_lint shell_lint)
   holdfast_lint_test(${rule} ${python} tests/style/check.py ${rule})
 endforeach()
+holdfast_lint_test(formatting ${python} scripts/format --check)
+set_tests_properties("style: formatting" PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties("style: shell_lint" PROPERTIES SKIP_REGULAR_EXPRESSION "^skipped: ")
 holdfast_lint_test(manual_links ${python} tests/style/links.py)
 holdfast_lint_test(unchecked_files ${python} tests/style/unchecked.py)
 
@@ -22,7 +25,7 @@ set_tests_properties("style: go_benchmarks_vet" PROPERTIES RESOURCE_LOCK go_cach
 holdfast_process_tests(style chart)
 
 # The rules themselves can fail.
-holdfast_process_tests(style build_resources check links report requirements scripts unchecked zombies)
+holdfast_process_tests(style build_resources check format links report requirements scripts toolchain unchecked zombies)
 set_property(TEST "style: unchecked" APPEND PROPERTY ENVIRONMENT HOLDFAST_NPM_DIR=${npm_tools})
 
 # The result does not depend on the preset.

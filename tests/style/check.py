@@ -11,6 +11,7 @@ import tempfile
 MODULES = ("base schema raft lease lock registry config auth state node storage tls net peer rpc client "
            "console server cli examples tests bench packaging").split()
 C_SUFFIXES = (".h", ".c", ".cc")
+LINTER = str(pathlib.Path(__file__).resolve().with_name("linter"))
 
 DOMAINS = {"lease", "lock", "registry", "config", "auth"}
 # Who may include whom: a folder, or a folder with a path inside it, and the folders it may name. It may always name itself.
@@ -44,7 +45,7 @@ EDGES = {
     "cli": {"holdfast", "base/digest.h", "base/event_types.h", "base/instance_address.h", "base/setting_value.h",
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/sizes.h",
             "base/text.h", "base/json_string.h", "base/letter_case.h", "base/sync_directory.h", "config/rule.h", "config/rule_table.h",
-            "storage/backup/backup_directory.h", "storage/backup/backup_file.h", "storage/file_error.h",
+            "base/unicode.h", "storage/backup/backup_directory.h", "storage/backup/backup_file.h", "storage/file_error.h",
             "tls/certificates.h", "tls/pem_file.h"},
     "cli/etcd": {"holdfast", "base/endpoint.h", "base/text.h", "tls/credentials.h", "tls/session.h",
                  "storage/etcd_directory.h", "storage/file_names.h"},
@@ -84,6 +85,8 @@ THIRD_PARTY = {
     "re2/": {"rpc/consul/filter"},
     "zlib.h": {"rpc/consul"},
     "openssl/": {"tls", "cli/etcd", "cli/users"},
+    "utf8": {"base"},
+    "tl/": {"client", "cli", "examples", "bench"},
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'
 # Pattern, why, and the folders where it is at home.
@@ -337,19 +340,6 @@ def log_events(root):
         yield f"event={name} is in docs/reference/errors.md, but is never logged"
 
 
-def formatting(root):
-    tool = shutil.which("clang-format-14") or shutil.which("clang-format")
-    if tool is None:
-        yield "clang-format is missing: scripts/deps --tests installs it"
-        return
-    files = [str(root / p) for p in sources(root) + library_overlays(root) + precompiled_headers(root)]
-    run = subprocess.run([tool, "--dry-run", *files], capture_output=True, text=True)
-    for name in sorted({line.split(":")[0] for line in run.stderr.splitlines() if ": warning:" in line}):
-        yield f"{pathlib.Path(name).relative_to(root)}: clang-format would change it"
-    if run.returncode != 0:
-        yield f"clang-format failed with status {run.returncode}: {run.stderr[-2000:]}"
-
-
 def programs(root, suffix, interpreter, exempt_list):
     """The files in one language that are not exempt, found by their suffix or by their first line."""
     def matches(path):
@@ -365,7 +355,7 @@ def programs(root, suffix, interpreter, exempt_list):
 
 def findings(root, command, names, **variables):
     if shutil.which(command[0]) is None:
-        yield f"{command[0]} is missing: scripts/deps --tests installs it"
+        yield f"{command[0]} is not in PATH"
     elif names:
         run = subprocess.run([*command, *names], cwd=root, env=os.environ | variables, capture_output=True, text=True)
         yield from (run.stdout + run.stderr).splitlines()
@@ -380,7 +370,7 @@ def python_types(root):
     """
     names = [name for name in programs(root, ".py", b"python3?", "exempt.txt")
              if not name.startswith(("tests/", "client/python/", "examples/"))]
-    return findings(root, ["mypy", "--strict", "--no-error-summary", "--cache-dir=/dev/null", "--scripts-are-modules"], names)
+    return findings(root, [LINTER, "mypy", "--strict", "--no-error-summary", "--cache-dir=/dev/null", "--scripts-are-modules"], names)
 
 
 def linted_python(root):
@@ -392,11 +382,11 @@ def linted_shell(root):
 
 
 def python_lint(root):
-    return findings(root, ["flake8", "--isolated", "--max-line-length=140"], linted_python(root))
+    return findings(root, [LINTER, "flake8", "--isolated", "--max-line-length=140"], linted_python(root))
 
 
 def shell_lint(root):
-    return findings(root, ["shellcheck", "--norc", "--format=gcc"], linted_shell(root))
+    return findings(root, [LINTER, "shellcheck", "--norc", "--format=gcc"], linted_shell(root))
 
 
 def go_benchmarks(root):
@@ -412,7 +402,7 @@ def go_benchmarks_vet(root):
 
 
 RULES = {f.__name__: f for f in (include_edges, sizes, banned_words, folder_readmes, headers, shared_names, one_way_in, log_events,
-                                 method_members, formatting, python_types, python_lint, shell_lint, go_benchmarks_vet)}
+                                 method_members, python_types, python_lint, shell_lint, go_benchmarks_vet)}
 
 
 def main():

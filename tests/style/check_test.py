@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Each rule of check.py is shown a tree that breaks it, and one that does not."""
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -43,10 +44,10 @@ class Rules(unittest.TestCase):
                      "rpc/a.cc": f"int A::{name}() const {{ return 1; }}\nint level = method.level_of_fields();\n"}
             self.assertEqual(len(self.breaches(check.method_members, files)), count)
 
-    def test_formatting_fails_if_clang_format_does(self):
-        self.assertFalse(self.breaches(check.formatting, {"base/a.cc": "int a;\n"}))
-        self.assertTrue(self.breaches(check.formatting, {"base/a.cc": "int  a;\n"}))
-        self.assertTrue(self.breaches(check.formatting, {"base/a.cc": "int a;\n", ".clang-format": "NoSuchOption: 1\n"}))
+    def test_utfcpp_and_tl_expected_stay_in_their_folders(self):
+        for header, home, other in (("utf8.h", "base", "cli"), ("utf8cpp/utf8.h", "base", "rpc"), ("tl/expected.hpp", "client", "base")):
+            self.assertFalse(self.breaches(check.include_edges, {f"{home}/a.cc": f"#include <{header}>\n"}), header)
+            self.assertTrue(self.breaches(check.include_edges, {f"{other}/a.cc": f"#include <{header}>\n"}), header)
 
     def test_a_linter_that_fails_without_output_is_reported(self):
         self.assertEqual(list(check.findings(".", ["false"], ["a.py"])), ["false failed with status 1"])
@@ -151,6 +152,8 @@ class Rules(unittest.TestCase):
                                       (check.python_lint, "scripts/a", "#!/usr/bin/env python3\nimport os\n", "#!/usr/bin/env python3\n"),
                                       (check.shell_lint, ".ci/a", "#!/bin/sh\nrm $1\n", '#!/bin/sh\nrm "$1"\n'),
                                       (check.shell_lint, "tests/a", "#!/usr/bin/env bash\nrm $1\n", '#!/usr/bin/env bash\nrm "$1"\n')]:
+            if rule is check.shell_lint and not shutil.which("micromamba"):
+                self.skipTest("shellcheck needs micromamba")
             self.assertTrue(self.breaches(rule, {"tests/style/exempt_from_lint.txt": "", name: bad}), name)
             self.assertFalse(self.breaches(rule, {"tests/style/exempt_from_lint.txt": "", name: good}), name)
             self.assertFalse(self.breaches(rule, {"tests/style/exempt_from_lint.txt": name, name: bad}), name)
@@ -208,6 +211,14 @@ int %s() { return size("a"); }
                  "tests/style/exempt.txt": "raft/a.cc\nraft/b.cc\n"}
         self.assertEqual(self.said(files), "")
         self.assertIn("raft/b.cc:1:1: error", shown(in_checkout, files))
+
+    def test_clang_uses_the_library_of_gcc_without_a_configuration_file(self):
+        source = "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\n"
+        flags = ["--no-default-config", "-std=c++23"]
+        for command in ([clang_pass.CLANG, *flags, "-fsyntax-only", "a.cc"],
+                        [clang_pass.TIDY, "--checks=misc-redundant-expression", "a.cc", "--", *flags]):
+            done = shown(lambda root: subprocess.run(command, cwd=root, capture_output=True), {"a.cc": source})
+            self.assertEqual(done.returncode, 0, done)
 
     def test_tests_of_a_folder_may_use_the_same_names(self):
         header = "#pragma once\nnamespace holdfast::raft {\nstruct Core {};\n}  // namespace holdfast::raft\n"

@@ -17,15 +17,15 @@ import subprocess
 import sys
 
 import check
-from passed_checks import PassedChecks
+from passed_checks import CLANG, PassedChecks
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
 import join_sources  # noqa: E402
 
-FLAGS = ["-std=c++2b", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
+TIDY = CLANG.with_name("clang-tidy")
+FLAGS = ["-std=c++23", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
          "-Wno-unused-function", "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DASIO_NO_DEPRECATED",
          "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""', '-DSTART_TABLE=""',
-         "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE",  # asio does not detect the coroutines of Clang 14
          "-DHAVE_STDBOOL_H"]  # without it, ldns redefines bool for the rest of its batch
 # What a folder's own build defines.
 DEFINED = {
@@ -36,7 +36,7 @@ DEFINED = {
     "tests/client/routing_cases_test.cc": ['-DHOLDFAST_ROUTING_CASES=""'],
     "tests/package/project/ignored_lock.cc": ["-Wno-unused-result"],  # Its test expects this warning.
 }
-C_FLAGS = ["-x", "c", "-std=gnu17"]
+C_FLAGS = ["-x", "c", "-std=gnu23"]
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
 BATCH_BYTES = 1_200_000
 # The headers of tests/storage reuse names of other tests.
@@ -56,6 +56,12 @@ def kind_of(folder):
 def failure(run):
     """Also reports a tool that was killed before it printed anything."""
     return (run.stderr or f"{run.args[0]} exited with status {run.returncode}\n") if run.returncode else ""
+
+
+def capnp_overlay(root):
+    """The build extends the headers of Cap'n Proto 0.x in the same way."""
+    version = subprocess.check_output(["capnp", "--version"], text=True).split()[-1]
+    return ["-isystem", f"{root}/cmake/capnp_0"] if version.startswith("0.") else []
 
 
 class Tree:
@@ -108,17 +114,22 @@ class Clang:
         self.work.mkdir(parents=True, exist_ok=True)
         self.flags = [*FLAGS, f"-I{root}", f"-I{root}/client/include", "-isystem", f"{build}/generated", "-isystem",
                       f"{build}/generated/schema"]
+        self.overlay = capnp_overlay(root)
         names = "|".join(re.escape(name) for name in tree.texts if name not in tree.exempt)
-        self.tidy = ["clang-tidy", "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter=^{root}/({names})$"]
-        versions = [subprocess.check_output([tool, "--version"], text=True).partition("\n")[0] for tool in ("clang++", "clang-tidy")]
+        self.tidy = [TIDY, "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter=^{root}/({names})$"]
+        versions = [subprocess.check_output([tool, "--version"], text=True).partition("\n")[0] for tool in (CLANG, TIDY)]
         rules = [(root / ".clang-tidy").read_text() if (root / ".clang-tidy").exists() else "", pathlib.Path(__file__).read_text()]
         self.passed = PassedChecks(root, "\n".join([*versions, *rules, *sorted(tree.exempt)]))
+
+    def flags_of(self, name):
+        """A header of the overlay must find the library's header of the same name, and not itself."""
+        return [*self.flags, *definitions(name), *([] if name.startswith("cmake/capnp_0") else self.overlay)]
 
     def read(self, batch):
         """Returns clang's findings."""
         source = self.work / (batch[0].replace("/", "_") + ".tidy.cc")
         source.write_text(join_sources.join({name: self.tree.texts[name] for name in batch}))
-        flags = [*self.flags, *definitions(batch[0])]
+        flags = self.flags_of(batch[0])
         if batch[0].endswith(".c"):
             flags = [*C_FLAGS, *(flag for flag in flags if not flag.startswith("-std="))]
         return self.passed.run("tidy", [*flags, str(source)], lambda: self.run(batch, source, flags))
@@ -136,9 +147,9 @@ class Clang:
         return said or failure(run)
 
     def read_alone(self, name):
-        arguments = [*self.flags, *definitions(name), "-x", "c++", str(self.root / name)]
+        arguments = [*self.flags_of(name), "-x", "c++", str(self.root / name)]
         return self.passed.run("alone", arguments,
-                               lambda: failure(subprocess.run(["clang++", "-fsyntax-only", *arguments], capture_output=True, text=True)))
+                               lambda: failure(subprocess.run([CLANG, "-fsyntax-only", *arguments], capture_output=True, text=True)))
 
 
 def read_all(root, build, prefixes=()):
@@ -156,7 +167,7 @@ def read_all(root, build, prefixes=()):
 
 
 def main():
-    for tool in ("clang++", "clang-tidy"):
+    for tool in ("clang++-22", "clang-tidy-22"):
         if shutil.which(tool) is None:
             return f"{tool} is missing: scripts/deps --tests installs it"
     said = read_all(pathlib.Path.cwd(), pathlib.Path(sys.argv[1]).resolve(), sys.argv[2:])

@@ -7,6 +7,8 @@ import shlex
 import subprocess
 from collections.abc import Callable, Sequence
 
+CLANG = pathlib.Path(__file__).resolve().parents[2] / "scripts/clang++"
+
 
 class PassedChecks:
     def __init__(self, root: pathlib.Path, settings: str) -> None:
@@ -21,7 +23,7 @@ class PassedChecks:
 
     def run(self, kind: str, arguments: Sequence[str], check: Callable[[], str]) -> str:
         """Returns the findings of `check`, unless it has passed with the same compiler `arguments` and the same files."""
-        listed = subprocess.run(["clang++", "-M", "-w", *arguments], capture_output=True, text=True)
+        listed = subprocess.run([CLANG, "-M", "-w", *arguments], capture_output=True, text=True)
         if listed.returncode:
             return check()
         files = shlex.split(listed.stdout.replace("\\\n", " ").replace("'", "\\'"))[1:]
