@@ -3,8 +3,8 @@
 
 # The toolchains that Debian has only in older versions. A label requests one with a package such as @go.
 declare -A labels_needing
-declare -A toolchain_names=([go]=Go [java]=Java [node]=Node.js [python3]=Python)
-declare -A toolchain_minimums=([go]=1.27 [java]=25 [node]=26 [python3]=3.15)
+declare -A toolchain_names=([go]=Go [java]=Java [mvn]=Maven [node]=Node.js [python3]=Python)
+declare -A toolchain_minimums=([go]=1.27 [java]=25 [mvn]=3.10 [node]=26 [python3]=3.15)
 
 # select_labels TIERS REGEX: sets the arrays labels, label_targets and label_packages for the labels that match REGEX,
 # and labels_needing, which lists the labels that need each toolchain.
@@ -44,6 +44,7 @@ toolchain_version() {
     # In a module, Go switches to the needed version if GOTOOLCHAIN allows that.
     go) env -C "$(dirname "${BASH_SOURCE[0]}")/../tests/go" go env GOVERSION || go env GOVERSION ;;
     java) javac --version ;;
+    mvn) mvn --batch-mode --version ;;
     *) "$1" --version ;;
   esac 2>/dev/null | sed -En '1s/^[^0-9]*([0-9.]+).*/\1/p' || true
 }
@@ -59,6 +60,6 @@ check_toolchains() {
   done
   [ ${#problems[@]} -gt 0 ] || return 0
   printf '%s\n' "${problems[@]/#/$0: }" >&2
-  echo "Install these versions, or run scripts/test without options, which needs only Debian's toolchains." >&2
+  echo "Install these versions, or run scripts/test without options, which needs only GCC and CMake." >&2
   exit 1
 }

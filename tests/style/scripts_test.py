@@ -11,7 +11,9 @@ TREE = pathlib.Path(__file__).resolve().parents[2]
 REAL_PROGRAMS = "awk bash cat chmod cp dirname echo env fold git grep mkdir mktemp nproc rm sed sha256sum sort tail tee touch xargs".split()
 STAND_INS = {
     "id": "echo 0",
-    "cmake": "",
+    "c++": "echo 99",
+    "cmake": '[ "$1" != --version ] || echo cmake version 99',
+    "mvn": 'echo "${MAVEN_VERSION-Apache Maven 99.0.0}"',
     "go": 'echo "${GO_VERSION-go1.99.1}"',
     "javac": 'echo "${JAVA_VERSION-javac 99.0.1}"',
     "node": 'echo "${NODE_VERSION-v99.1.0}"',
@@ -68,7 +70,7 @@ class Scripts(unittest.TestCase):
         self.script("deps")
         self.assertNotIn("catch2", self.installed())
         self.script("test")
-        self.assertNotRegex(" ".join(self.installed()), "golang|jdk|chromium|nginx|etcd")
+        self.assertNotRegex(" ".join(self.installed()), r"g\+\+|cmake|nodejs|golang|jdk|chromium|nginx|etcd")
 
     def skip_installation(self):
         """scripts/deps is slow with the stand-ins, and a run in steps calls it many times."""
@@ -158,8 +160,9 @@ class Scripts(unittest.TestCase):
 
     def test_an_old_cmake_in_path_is_named_before_anything_is_installed(self):
         (self.root / "bin/cmake").write_text("#!/bin/sh\necho cmake version 3.18.4\n")
-        self.assertRegex(self.script("deps", 1), "cmake 3.18.4 is too old.*bin/cmake from PATH")
-        self.assertEqual(self.installed(), set())
+        for command in ("deps", "quickstart", "test"):
+            self.assertRegex(self.script(command, 1), "(?s)CMake 3.18.4 is too old.*bin/cmake.*scripts/toolchain")
+            self.assertEqual(self.calls("apt-get"), [])
 
     def test_an_old_go_is_named_before_anything_is_installed_or_built(self):
         for options in ("--all", "--tier ci", "-L ^sdk$"):
@@ -170,12 +173,21 @@ class Scripts(unittest.TestCase):
             self.script(f"test {options}", GO_VERSION="")
 
     def test_all_old_toolchains_are_named_at_once(self):
-        old = {"JAVA_VERSION": "javac 17.0.2", "NODE_VERSION": "", "PYTHON_VERSION": "Python 3.9.2"}
+        old = {"JAVA_VERSION": "javac 17.0.2", "NODE_VERSION": "", "PYTHON_VERSION": "Python 3.9.2", "MAVEN_VERSION": "Apache Maven 3.9.9"}
         said = self.script("test -L ^sdk$", 1, **old)
-        for name in ("Java 17.0.2", "no Node.js", "Python 3.9.2"):
+        for name in ("Java 17.0.2", "Maven 3.9.9", "no Node.js", "Python 3.9.2"):
             self.assertIn(f"but PATH has {name}.", said)
         self.assertNotIn("Go", said)
         self.script("test", **old)
+
+    def test_a_preset_reports_the_totals_of_ctest(self):
+        self.skip_installation()
+        (self.root / "build/dev").mkdir(parents=True)
+        for name in ("find", "wc"):
+            (self.root / "bin" / name).symlink_to(shutil.which(name))
+        for summary, totals in (("100% tests passed out of 8", "tests=8 failed=0"),
+                                ("75% tests passed, 2 tests failed out of 8", "tests=8 failed=2")):
+            self.assertIn(totals, self.script("test-presets dev", LABELS="^raft$", AT_LABEL="raft", ACTION=f"echo {summary}"))
 
     def test_a_failure_is_not_retried(self):
         self.script("test -L raft", 1, CTEST_STATUS="8", RESULT='<testcase name="a" status="fail"/>')

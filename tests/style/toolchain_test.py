@@ -29,7 +29,7 @@ class Toolchain(unittest.TestCase):
         (self.bin / "micromamba").chmod(0o755)
 
     def shell(self, command, status=0, **variables):
-        done = subprocess.run(["bash", "-c", command], cwd=TREE, env={"PATH": self.bin, "HOME": self.home} | variables,
+        done = subprocess.run(["bash", "-c", command], cwd=TREE, env={"PATH": str(self.bin), "HOME": self.home} | variables,
                               capture_output=True, text=True, timeout=120)
         self.assertEqual(done.returncode, status, done)
         return done.stderr if status else done.stdout
