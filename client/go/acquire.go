@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 	"unicode/utf8"
 )
@@ -104,7 +105,7 @@ func WithOwner(owner string) LockOption { return func(c *claim) { c.fields["owne
 
 // withOption appends to a copy, because concurrent calls may share the application's slice.
 func withOption(options []LockOption, last LockOption) []LockOption {
-	return append(options[:len(options):len(options)], last)
+	return append(slices.Clip(options), last)
 }
 
 // A claim is a request for a lock.

@@ -233,7 +233,7 @@ func (a *acquisition) send(parent context.Context, method string) (claimResult, 
 	var result claimResult
 	var last *failure
 	r := &request{method: method, result: &result, hasSlot: true, mayBorrow: true,
-		limit: shorter(firstClaimLimit, c.timeout)}
+		limit: min(firstClaimLimit, c.timeout)}
 	for pace := (backoff{}); last == nil || ctx.Err() == nil; {
 		r.body, r.refreshes, result = a.body(), 0, claimResult{}
 		start := time.Now()
@@ -252,7 +252,7 @@ func (a *acquisition) send(parent context.Context, method string) (claimResult, 
 			last = f
 		}
 		if time.Since(start) > r.limit/2 {
-			r.limit = shorter(2*r.limit, c.timeout)
+			r.limit = min(2*r.limit, c.timeout)
 		}
 		c.pauseAfter(ctx, r, f, &pace)
 	}

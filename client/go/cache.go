@@ -65,7 +65,7 @@ func (c *cache) load(data any) (currentAt instant, err error) {
 	if json.Unmarshal(body, &record) != nil || record.Query != c.query {
 		return instant{}, errors.New("the file belongs to another query or SDK")
 	}
-	age := longer(0, time.Since(time.UnixMilli(record.CurrentAtMs)))
+	age := max(0, time.Since(time.UnixMilli(record.CurrentAtMs)))
 	return c.now().minus(age), json.Unmarshal(record.Data, data)
 }
 

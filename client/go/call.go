@@ -208,10 +208,10 @@ func (c *Client) exchange(parent context.Context, p pool, r *request) *failure {
 	}
 	limit, delay := timeLeft(parent), c.roundTrip.get()
 	if p == callPool && (r.effect != exactlyOnce || r.stamp != nil) { // Leaves time for another member.
-		limit = shorter(limit, longer(limit/2, 500*time.Millisecond)+delay)
+		limit = min(limit, max(limit/2, 500*time.Millisecond)+delay)
 	}
 	if r.limit != 0 {
-		limit = shorter(limit, r.limit+delay)
+		limit = min(limit, r.limit+delay)
 	}
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
@@ -288,7 +288,7 @@ func (c *Client) record(ctx context.Context, used *route, p pool, f *failure) {
 
 // memberTimeout is slightly below the client's limit, so that the member's more precise error arrives first.
 func memberTimeout(limit time.Duration) int64 {
-	return milliseconds(shorter(limit-shorter(limit/8, 200*time.Millisecond), 10*time.Minute))
+	return milliseconds(min(limit-min(limit/8, 200*time.Millisecond), 10*time.Minute))
 }
 
 // isOverdue reads the clock, because the timer of a context can fire late.

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -65,7 +66,7 @@ var (
 )
 
 func newClaimTable(c *Client) *claimTable {
-	return &claimTable{client: c, group: 1 + uint64(random()*(1<<31-1)), waiters: map[claimID]*waiter{}}
+	return &claimTable{client: c, group: 1 + rand.Uint64N(1<<31-1), waiters: map[claimID]*waiter{}}
 }
 
 // register must precede locks/enqueue, because an event can arrive before the response. It returns nil while
@@ -135,8 +136,8 @@ func (t *claimTable) retainWatch(accessToken string) *claimsWatch {
 		ctx, stop := t.client.untilClose(context.Background())
 		t.watch = &claimsWatch{linger: time.AfterFunc(claimsLinger, t.stopIdleWatch), stop: stop,
 			failed: make(chan struct{}), reopen: func() {}}
-		t.client.tasks.Add(1)
-		go t.run(ctx, t.watch)
+		watch := t.watch
+		t.client.tasks.Go(func() { t.run(ctx, watch) })
 	} else if t.watch.accessToken != accessToken {
 		t.watch.reopen()
 	}
@@ -187,7 +188,6 @@ func (t *claimTable) newWatch() *watch {
 }
 
 func (t *claimTable) run(ctx context.Context, running *claimsWatch) {
-	defer t.client.tasks.Done()
 	defer running.stop()
 	for hasFailed := false; !hasFailed && ctx.Err() == nil; {
 		opening, cancel := context.WithCancel(ctx)

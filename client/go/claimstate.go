@@ -159,7 +159,7 @@ func (l *lease) holdTimeLeft(now instant) time.Duration {
 	if l.claim.atMost == 0 {
 		return l.safeFor(now)
 	}
-	return shorter(l.safeFor(now), l.claim.atMost-now.since(l.claim.accepted))
+	return min(l.safeFor(now), l.claim.atMost-now.since(l.claim.accepted))
 }
 
 func (l *lease) claimEntry() claimEntry {

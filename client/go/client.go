@@ -147,11 +147,7 @@ func (c *Client) Format(f fmt.State, _ rune) {
 }
 
 func (c *Client) startDaemon(run func(context.Context)) {
-	c.daemons.Add(1)
-	go func() {
-		defer c.daemons.Done()
-		run(c.connected)
-	}()
+	c.daemons.Go(func() { run(c.connected) })
 }
 
 // addUsers disconnects the client when its last user is gone.

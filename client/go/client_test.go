@@ -136,12 +136,10 @@ func TestCloseRacesWithEveryOperation(t *testing.T) {
 		}
 		var workers sync.WaitGroup
 		for _, operation := range operations {
-			workers.Add(1)
-			go func(operation func() error) {
-				defer workers.Done()
+			workers.Go(func() {
 				for i := 0; i < 5 && operation() == nil; i++ {
 				}
-			}(operation)
+			})
 		}
 		time.Sleep(time.Duration(round) * time.Millisecond)
 		client.Close()
@@ -165,13 +163,11 @@ func TestMoreWritesThanTheSessionWindow(t *testing.T) {
 	client := connect(t, at(holdfasttest.Start(t).Endpoint))
 	var workers sync.WaitGroup
 	for i := 0; i < 55; i++ {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for n := 0; n < 20; n++ {
 				must(client.Put(background, "k", "v"))
 			}
-		}()
+		})
 	}
 	workers.Wait()
 	wantEqual(t, must(client.Get(background, "k")).Version, 1100)

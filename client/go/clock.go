@@ -2,7 +2,7 @@ package holdfast
 
 import (
 	"context"
-	"hash/maphash"
+	"math/rand/v2"
 	"time"
 )
 
@@ -13,7 +13,7 @@ type instant struct{ steady, wall time.Duration }
 // since returns the larger of the two elapsed times. A wall clock that is set forward can therefore end a
 // lock early, but no change of the wall clock can extend a lock.
 func (now instant) since(earlier instant) time.Duration {
-	return longer(now.steady-earlier.steady, now.wall-earlier.wall)
+	return max(now.steady-earlier.steady, now.wall-earlier.wall)
 }
 
 func (now instant) plus(d time.Duration) instant  { return now.minus(-d) }
@@ -78,18 +78,15 @@ func (b *backoff) nextInBackground() time.Duration {
 }
 
 func (b *backoff) next(least, most time.Duration) time.Duration {
-	b.pause = shorter(longer(2*b.pause, least), most)
+	b.pause = min(max(2*b.pause, least), most)
 	return jitter(b.pause)
 }
-
-// random returns a number in [0, 1). In Go 1.19, math/rand starts every process with the same seed.
-func random() float64 { return float64(maphash.String(maphash.MakeSeed(), "random")>>11) / (1 << 53) }
 
 // jitter multiplies d by a random factor from 0.5 to 1.
 func jitter(d time.Duration) time.Duration { return d/2 + upTo(d/2) }
 
 // upTo returns a random duration below d.
-func upTo(d time.Duration) time.Duration { return time.Duration(random() * float64(d)) }
+func upTo(d time.Duration) time.Duration { return time.Duration(rand.Float64() * float64(d)) }
 
 // sleep returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
@@ -115,23 +112,9 @@ func checkDuration(name string, d time.Duration) error {
 // milliseconds rounds up and returns at least 1. The API rejects the negative time that remains after a late
 // timer, and 0 has a special meaning in most fields.
 func milliseconds(d time.Duration) int64 {
-	d = longer(d, time.Millisecond)
+	d = max(d, time.Millisecond)
 	if d%time.Millisecond > 0 {
 		return d.Milliseconds() + 1
 	}
 	return d.Milliseconds()
-}
-
-func shorter(a, b time.Duration) time.Duration {
-	if a < b {
-		return a
-	}
-	return b
-}
-
-func longer(a, b time.Duration) time.Duration {
-	if a > b {
-		return a
-	}
-	return b
 }

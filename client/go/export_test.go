@@ -20,7 +20,6 @@ var (
 	ParseDuration = parseDuration
 	ParseEndpoint = parseEndpoint
 	MemberTimeout = memberTimeout
-	Shorter       = shorter
 )
 
 // LeaseID returns the ID of the lock's lease.

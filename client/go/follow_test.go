@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"math/rand"
+	"maps"
+	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +18,7 @@ func TestTreesMatchAMapAndNeverChange(t *testing.T) {
 	var values *tree
 	model, versions := map[string]*setting{}, map[*tree][]string{}
 	for i := 0; i < 2000; i++ {
-		key := fmt.Sprint(rand.Intn(60))
+		key := fmt.Sprint(rand.IntN(60))
 		if s := (&setting{key: key}); i%3 > 0 {
 			values, model[key] = values.with(s), s
 		} else {
@@ -26,7 +28,7 @@ func TestTreesMatchAMapAndNeverChange(t *testing.T) {
 		if values.find(key) != model[key] {
 			t.Fatalf("step %d: key %s has the wrong value", i, key)
 		}
-		versions[values] = append([]string(nil), sortedKeys(model)...)
+		versions[values] = slices.Sorted(maps.Keys(model))
 	}
 	for version, want := range versions {
 		snapshot := Snapshot{values: version, scope: &scope{followedKeys: onePrefix("")}}

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,7 +21,7 @@ type terms struct {
 
 func (t terms) names() []string { return append([]string{t.name}, t.also...) }
 
-func (t terms) covers(name string) bool { return name == t.name || contains(t.also, name) }
+func (t terms) covers(name string) bool { return name == t.name || slices.Contains(t.also, name) }
 
 func (t terms) overlaps(other terms) bool {
 	for _, name := range other.names() {

@@ -1,8 +1,9 @@
 package holdfast
 
 import (
+	"maps"
 	"net"
-	"sort"
+	"slices"
 	"strconv"
 )
 
@@ -48,12 +49,12 @@ func (i Instance) HostPort() string { return net.JoinHostPort(i.Address, strconv
 // wire copies the slices and maps, so the application may change them later.
 func (i Instance) wire() object {
 	var ports []object
-	for _, name := range sortedKeys(i.Ports) {
+	for _, name := range slices.Sorted(maps.Keys(i.Ports)) {
 		ports = append(ports, object{"name": name, "port": i.Ports[name]})
 	}
 	o := object{"id": i.ID, "address": i.Address, "port": i.Port}
 	o.setIf(ports != nil, "ports", ports)
-	o.setIf(len(i.Tags) > 0, "tags", append([]string(nil), i.Tags...))
+	o.setIf(len(i.Tags) > 0, "tags", slices.Clone(i.Tags))
 	o.setIf(len(i.Metadata) > 0, "metadata", wireMetadata(i.Metadata))
 	o.setIf(i.Zone != "", "zone", i.Zone)
 	o.setIf(i.Version != "", "version", i.Version)
@@ -64,7 +65,7 @@ func (i Instance) wire() object {
 
 func wireMetadata(metadata map[string]string) []object {
 	pairs := []object{}
-	for _, key := range sortedKeys(metadata) {
+	for _, key := range slices.Sorted(maps.Keys(metadata)) {
 		pairs = append(pairs, object{"key": key, "value": metadata[key]})
 	}
 	return pairs
@@ -91,13 +92,4 @@ func (w wireInstance) backend() Backend {
 		i.Metadata[pair.Key] = pair.Value
 	}
 	return Backend{Instance: i, Lease: uint64(w.Lease)}
-}
-
-func sortedKeys[T any](m map[string]T) []string {
-	keys := make([]string, 0, len(m))
-	for key := range m {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
-	return keys
 }

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,11 +79,7 @@ func (k *keeper) run(ctx context.Context) {
 	for {
 		renewals, next := k.scan()
 		for _, n := range renewals {
-			senders.Add(1)
-			go func(n *renewal) {
-				defer senders.Done()
-				k.send(ctx, n)
-			}(n)
+			senders.Go(func() { k.send(ctx, n) })
 		}
 		if k.wait(ctx, next, k.wake); ctx.Err() != nil {
 			return
@@ -119,8 +116,8 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 		if n := renewals[l.ttl]; n != nil && isFree && now.since(l.sent) >= l.ttl/6 {
 			n.add(l)
 		}
-		if next = shorter(next, l.dueIn(now)); l.claim.isHeld() {
-			next = shorter(next, l.holdTimeLeft(now))
+		if next = min(next, l.dueIn(now)); l.claim.isHeld() {
+			next = min(next, l.holdTimeLeft(now))
 		}
 	}
 	k.nextScan, k.open = k.monotonic().Add(next), k.open+len(renewals)
@@ -129,9 +126,9 @@ func (k *keeper) scan() (renewals map[time.Duration]*renewal, next time.Duration
 
 // newRenewal allows for the last round trip, so that a slow link causes no new connections. It requires k.mu.
 func (k *keeper) newRenewal(ttl time.Duration, now instant) *renewal {
-	lateAfter := longer(shorter(ttl/6, maxLateAfter), shorter(k.client.roundTrip.get()*5/4, ttl/3))
+	lateAfter := max(min(ttl/6, maxLateAfter), min(k.client.roundTrip.get()*5/4, ttl/3))
 	return &renewal{request: request{method: "leases/keepAlive", lateAfter: lateAfter, isQuiet: true},
-		ttl: ttl, sent: now, sentAt: k.monotonic(), jitter: 0.5 + random()/2}
+		ttl: ttl, sent: now, sentAt: k.monotonic(), jitter: 0.5 + rand.Float64()/2}
 }
 
 // markLate makes the next renewal use another connection. The caller must hold k.mu.
@@ -173,7 +170,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 	var result renewalResult
 	n.body, n.result = object{"leases": ids}, &result
 	n.body.setIf(hasClaims, "claims", n.claims)
-	limit := shorter(n.ttl/3*2, maxRenewalTime)
+	limit := min(n.ttl/3*2, maxRenewalTime)
 	n.limit = 2 * maxRenewalTime // The limits of the steps are stricter.
 	ctx, _, cancel := limitSteps(ctx, k.clock, limit, limit)
 	defer cancel()
@@ -182,7 +179,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 		f = fail(ambiguous, "the response to a renewal has the wrong number of leases")
 	}
 	// A short lease cannot wait as long as a call.
-	wait := shorter(k.client.search.waitLimit(), n.lateAfter)
+	wait := min(k.client.search.waitLimit(), n.lateAfter)
 	failedAt, waiting := k.process(n, &result, f, hasClaims, wait)
 	if len(waiting) == 0 {
 		return
@@ -225,7 +222,7 @@ func (k *keeper) process(n *renewal, result *renewalResult, f *failure, hasClaim
 			l.renewal, l.retryAt = nil, instant{}
 		case f.isSuspect:
 			l.pause = l.nextPause()
-			l.renewal, l.retryAt = nil, now.plus(longer(wait, n.withJitter(l.pause)))
+			l.renewal, l.retryAt = nil, now.plus(max(wait, n.withJitter(l.pause)))
 			waiting[l] = l.retryAt
 		default:
 			l.pause = l.nextPause()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -52,15 +52,14 @@ func layersOf(prefixes []string) (followedKeys, error) {
 				prefix, prefix+"/")
 		}
 	}
-	sorted := append([]string(nil), prefixes...)
-	sort.Strings(sorted)
+	sorted := slices.Sorted(slices.Values(prefixes))
 	for i, next := range sorted[1:] {
 		if strings.HasPrefix(next, sorted[i]) {
 			return followedKeys{}, reject(ErrInvalidArgument, "the layer %q contains the layer %q; "+
 				"use separate prefixes, such as pay/ and pay-canary/", sorted[i], next)
 		}
 	}
-	return followedKeys{append([]string(nil), prefixes...), true}, nil
+	return followedKeys{slices.Clone(prefixes), true}, nil
 }
 
 func quoted(prefixes []string) string { return strings.Trim(fmt.Sprintf("%q", prefixes), "[]") }

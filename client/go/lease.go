@@ -74,7 +74,7 @@ func (c *Client) grantInTurn(ctx context.Context, ttl time.Duration) (*lease, er
 	if !c.slots.enter(ctx, ordinaryPriority) {
 		return nil, interrupted(ctx, "leases/grant")
 	}
-	stalled := shorter(time.Since(start), c.outages.sinceSuccess())
+	stalled := min(time.Since(start), c.outages.sinceSuccess())
 	return c.sendGrant(ctx, ttl, &request{hasSlot: true, deadline: c.deadline().Add(-stalled)})
 }
 
@@ -88,9 +88,7 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 	r.method, r.body = "leases/grant", object{"ttlMs": milliseconds(ttl)}
 	r.result, r.abandoned = &result, ctx.Done()
 	done := make(chan outcome)
-	c.tasks.Add(1)
-	go func() {
-		defer c.tasks.Done()
+	c.tasks.Go(func() {
 		var o outcome
 		sent := c.keeper.now()
 		if o.err = c.retry(c.lingering, r); o.err == nil {
@@ -107,7 +105,7 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 				c.revoke(c.lingering, o.lease)
 			}
 		}
-	}()
+	})
 	select {
 	case o := <-done:
 		if o.err == nil || ctx.Err() == nil {
@@ -232,13 +230,13 @@ func (l *lease) lastStatus() leaseStatus {
 
 // dueIn returns the time until the next attempt to renew the lease. The caller must hold keeper.mu.
 func (l *lease) dueIn(now instant) time.Duration {
-	return longer(l.ttl/3-now.since(l.sent), -now.since(l.retryAt))
+	return max(l.ttl/3-now.since(l.sent), -now.since(l.retryAt))
 }
 
 // nextPause grows unless the lease guards a held lock, which cannot outlast an outage. It requires keeper.mu.
 func (l *lease) nextPause() time.Duration {
 	if l.claim.isHeld() || l.pause == 0 {
-		return shorter(l.ttl/20, 250*time.Millisecond)
+		return min(l.ttl/20, 250*time.Millisecond)
 	}
-	return shorter(2*l.pause, l.ttl/6)
+	return min(2*l.pause, l.ttl/6)
 }

@@ -44,7 +44,7 @@ func (l *Lock) IsSafe() bool { return l.lease.check() == "" && !l.releasing.Load
 // released, when the client is closed, and when the context of the acquiring call ends. A lock request with
 // this context is nested in the lock, as with Inside.
 //
-// With Go 1.20 or later, context.Cause matches ErrLockLost after a loss, and ErrClosed after Client.Close.
+// context.Cause matches ErrLockLost after a loss, and ErrClosed after Client.Close.
 func (l *Lock) Context() context.Context { return lockContext{l.work, l} }
 
 // A lockContext checks the clock in Err, so that a process that has just resumed notices the loss
@@ -264,7 +264,7 @@ func (l *Lock) endHold() {
 // revoke first repeats an unconfirmed release, because revoking the lease of a held lock starts the lock delay.
 func (l *Lock) revoke(ctx context.Context) {
 	if errors.Is(l.outcome, ErrUnavailable) || errors.Is(l.outcome, ErrUnknown) {
-		_ = l.release(ctx, time.Now().Add(longer(l.lease.ttl, l.client.timeout)))
+		_ = l.release(ctx, time.Now().Add(max(l.lease.ttl, l.client.timeout)))
 	}
 	l.client.revoke(ctx, l.lease)
 }

@@ -160,9 +160,7 @@ func TestGoroutinesOfOneClientExcludeEachOther(t *testing.T) {
 	var holders atomic.Int32
 	var workers sync.WaitGroup
 	for i := 0; i < 8; i++ {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for round := 0; round < 10; round++ {
 				lock := must(client.Lock(background, "a", longTTL))
 				if holders.Add(1) != 1 {
@@ -172,7 +170,7 @@ func TestGoroutinesOfOneClientExcludeEachOther(t *testing.T) {
 				holders.Add(-1)
 				must(0, lock.Release(background))
 			}
-		}()
+		})
 	}
 	workers.Wait()
 }

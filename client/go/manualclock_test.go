@@ -35,7 +35,7 @@ func (c *ManualClock) Advance(d time.Duration) {
 	for end, isLast := c.now().steady+d, false; !isLast; c.resume <- struct{}{} {
 		wakeAt := <-c.idle
 		isLast = c.now().steady == end
-		for _, t := range c.step(shorter(wakeAt, end)) {
+		for _, t := range c.step(min(wakeAt, end)) {
 			t.run()
 		}
 	}
@@ -46,7 +46,7 @@ func (c *ManualClock) step(limit time.Duration) (fired []*manualTimer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, due := range c.timers {
-		limit = shorter(limit, due)
+		limit = min(limit, due)
 	}
 	c.time = c.time.plus(limit - c.time.steady)
 	for t, due := range c.timers {
@@ -77,7 +77,7 @@ func (c *ManualClock) FireNextTimer() {
 	c.mu.Lock()
 	d := time.Duration(math.MaxInt64)
 	for _, due := range c.timers {
-		d = shorter(d, due-c.time.steady)
+		d = min(d, due-c.time.steady)
 	}
 	c.mu.Unlock()
 	c.Advance(d)

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -32,7 +33,7 @@ func (e *endpoint) rank() (rank float64) {
 	if !e.host.isLiteral && strings.HasPrefix(e.address, "[") {
 		rank++
 	}
-	return rank + random()
+	return rank + rand.Float64()
 }
 
 func (e *endpoint) String() string {
@@ -64,7 +65,7 @@ func newMembers(connected context.Context, names []string, d *dialer, lookup loo
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// The client starts on the first name that is resolved, so the lookups start at a random name.
-	first := int(random() * float64(len(names)))
+	first := rand.IntN(len(names))
 	for i := range names {
 		if name := names[(first+i)%len(names)]; find(m.hosts, name) == nil {
 			m.hosts = append(m.hosts, m.newHost(name, true))
@@ -213,7 +214,7 @@ func (m *members) penalize(used *route) {
 
 // avoid counts a failure of the endpoint. The caller must hold m.mu.
 func (m *members) avoid(e *endpoint) {
-	e.penalty = shorter(longer(2*e.penalty, 50*time.Millisecond), 2*time.Second)
+	e.penalty = min(max(2*e.penalty, 50*time.Millisecond), 2*time.Second)
 	e.avoidUntil = time.Now().Add(jitter(e.penalty))
 	for _, h := range m.hosts {
 		if h == e.host || len(h.endpoints) == 0 {

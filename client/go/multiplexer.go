@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 )
@@ -255,7 +256,7 @@ func (m *multiplexer) schedule(now time.Time) time.Duration {
 		}
 		m.openPending()
 	}
-	return shorter(whenDue(now, &m.consolidateAt, m.consolidate), whenDue(now, &m.rebalanceAt, m.rebalance))
+	return min(whenDue(now, &m.consolidateAt, m.consolidate), whenDue(now, &m.rebalanceAt, m.rebalance))
 }
 
 // whenDue tries an action from the time at, until the action succeeds. It returns the time until the next try.
@@ -273,18 +274,18 @@ func whenDue(now time.Time, at *time.Time, try func() bool) time.Duration {
 func (m *multiplexer) openingDelay(now time.Time) time.Duration {
 	delay := m.retryAt.Sub(now)
 	if m.isAwaited {
-		delay = shorter(delay, maxCallPause-now.Sub(m.failedAt))
+		delay = min(delay, maxCallPause-now.Sub(m.failedAt))
 	}
 	deferral := m.deferredUntil.Sub(now)
 	if m.holds == 0 {
-		deferral = shorter(deferral, m.quietAt.Sub(now))
+		deferral = min(deferral, m.quietAt.Sub(now))
 	}
-	delay = longer(delay, deferral)
+	delay = max(delay, deferral)
 	var opening time.Duration
 	for _, s := range m.streams {
 		if len(s.incomplete) > 0 {
 			opening++
-			delay = longer(delay, opening*opening*batchDelay-now.Sub(s.opened))
+			delay = max(delay, opening*opening*batchDelay-now.Sub(s.opened))
 		}
 	}
 	return delay
@@ -346,7 +347,7 @@ func (m *multiplexer) rebalance() bool {
 		return true
 	}
 	m.detour = 0
-	return m.reopen(append([]*sharedStream(nil), m.streams...), m.client.members.randomDetour(), 0)
+	return m.reopen(slices.Clone(m.streams), m.client.members.randomDetour(), 0)
 }
 
 func (m *multiplexer) reopen(streams []*sharedStream, trial *route, detour int) bool {
@@ -395,7 +396,7 @@ func (m *multiplexer) pauseAfter(s *sharedStream, f *failure) {
 	}
 	var pause time.Duration
 	if !s.isHealthy && !f.skipsPause {
-		pause = longer(f.retryAfter, m.pace.nextInBackground())
+		pause = max(f.retryAfter, m.pace.nextInBackground())
 	}
 	m.failedAt, m.recovered = time.Now(), m.client.outages.recovery()
 	m.retryAt = m.failedAt.Add(pause)

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -53,7 +54,7 @@ func (cl *claim) nestIn(outer *Lock, source string) {
 	cl.client.keeper.mu.Lock()
 	defer cl.client.keeper.mu.Unlock()
 	for _, h := range outer.holds {
-		if h.isHeldLocked() && !contains(cl.enclosing, h) {
+		if h.isHeldLocked() && !slices.Contains(cl.enclosing, h) {
 			cl.enclosing = append(cl.enclosing, h)
 		}
 	}
@@ -130,13 +131,4 @@ func (l *Lock) reenter(ctx context.Context, cl *claim) (handle *Lock, err error)
 		return nil
 	})
 	return handle, err
-}
-
-func contains[T comparable](list []T, item T) bool {
-	for _, other := range list {
-		if other == item {
-			return true
-		}
-	}
-	return false
 }

@@ -122,7 +122,7 @@ func (o *outageLog) recovery() <-chan struct{} {
 }
 
 // afterRecovery shortens the rest of a pause. The random time keeps a fleet from returning all at once.
-func afterRecovery(rest time.Duration) time.Duration { return shorter(rest, upTo(time.Second)) }
+func afterRecovery(rest time.Duration) time.Duration { return min(rest, upTo(time.Second)) }
 
 // pause is like sleep, but ends early when the cluster recovers.
 func (o *outageLog) pause(ctx context.Context, d time.Duration) bool {

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -69,7 +70,7 @@ func (o *outerHold) show(ctx context.Context, timeout time.Duration) (time.Durat
 	// Like a renewal, the request does not wait behind the application's calls.
 	err := o.client.retry(ctx, &request{method: "leases/show", body: object{"lease": o.lease.id}, result: &shown,
 		timeout: timeout, hasSlot: true})
-	mayHoldLock := shown.More || contains(shown.Attached, blob("lock:"+o.name))
+	mayHoldLock := shown.More || slices.Contains(shown.Attached, blob("lock:"+o.name))
 	if err == nil && (shown.Unlocked || shown.RemainingMs == 0 || !mayHoldLock) {
 		err = reject(ErrLeaseNotFound, causeOuterEnded)
 	}
@@ -82,7 +83,7 @@ func (o *outerHold) poll(ctx context.Context) {
 	k, l := o.client.keeper, o.lease
 	for {
 		due := make(chan struct{})
-		interval := shorter(longer(o.timeLeft()/pollsPerSafeTime, minPollInterval), maxPollInterval)
+		interval := min(max(o.timeLeft()/pollsPerSafeTime, minPollInterval), maxPollInterval)
 		timer := k.afterFunc(interval, func() { close(due) })
 		select {
 		case <-due:
@@ -90,7 +91,7 @@ func (o *outerHold) poll(ctx context.Context) {
 			timer.Stop()
 			return
 		}
-		_, sent, err := o.show(ctx, shorter(o.client.timeout, l.ttl/3)) // leaves time for another member
+		_, sent, err := o.show(ctx, min(o.client.timeout, l.ttl/3)) // leaves time for another member
 		k.mu.Lock()
 		l.expireLocked(k.now()) // A late response must not revive a lock.
 		if hasCode(err, ErrLeaseNotFound) {
@@ -105,7 +106,7 @@ func (o *outerHold) poll(ctx context.Context) {
 // checkExpiry repeats itself until the hold has ended.
 func (o *outerHold) checkExpiry() {
 	if o.lease.check() == "" {
-		o.client.keeper.afterFunc(shorter(o.timeLeft(), clockCheckInterval), o.checkExpiry)
+		o.client.keeper.afterFunc(min(o.timeLeft(), clockCheckInterval), o.checkExpiry)
 	}
 }
 

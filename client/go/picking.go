@@ -3,6 +3,7 @@ package holdfast
 import (
 	"container/list"
 	"math"
+	"math/rand/v2"
 	"time"
 )
 
@@ -64,7 +65,7 @@ func (r *rotation) replace(backends []Backend) {
 	for i, backend := range backends {
 		t := old[backend.ID]
 		if t == nil || !t.hasAddressOf(backend.Instance) || t.Lease != backend.Lease {
-			t = &target{credit: random() / 2}
+			t = &target{credit: rand.Float64() / 2}
 		}
 		if r.near != "" { // The instances of a Balancer already have their proximity.
 			backend.Proximity = proximity(r.near, backend.Zone)
@@ -127,7 +128,7 @@ func (r *rotation) rotate(remaining []*target) (best *target) {
 		total += t.weight()
 		t.credit += t.weight()
 		// The first pick is random in proportion to the weights, for processes that make only one call.
-		if best == nil || r.started && t.credit > best.credit || !r.started && random()*total < t.weight() {
+		if best == nil || r.started && t.credit > best.credit || !r.started && rand.Float64()*total < t.weight() {
 			best = t
 		}
 	}
@@ -156,7 +157,7 @@ func substituteIfBusy(next *target, remaining []*target) *target {
 		if isBusy(t) || t.failures > 0 || t.isOnTrial {
 			continue
 		}
-		if total += t.weight(); random()*total < t.weight() {
+		if total += t.weight(); rand.Float64()*total < t.weight() {
 			next = t
 		}
 	}
@@ -222,7 +223,7 @@ func (r *rotation) record(called Instance, outcome callOutcome, now time.Time) {
 }
 
 func (t *target) exclude(now time.Time, outcome callOutcome) {
-	if t.exclusion = shorter(2*t.exclusion, maxExclusion); now.Sub(t.excludedUntil) > probation {
+	if t.exclusion = min(2*t.exclusion, maxExclusion); now.Sub(t.excludedUntil) > probation {
 		t.exclusion = minExclusion
 	}
 	t.excludedUntil, t.isOnTrial, t.isUnreachable = now.Add(t.exclusion), true, outcome == callUnreachable

@@ -3,7 +3,9 @@ package holdfast
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 )
@@ -148,7 +150,7 @@ func (s routingStep) run(r *rotation, now time.Time) error {
 		for i := 0; i < s.Within; i++ {
 			picked[r.pick(now, s.Tried).ID] = true
 		}
-		if got := sortedKeys(picked); fmt.Sprint(got) != fmt.Sprint(s.Picks) {
+		if got := slices.Sorted(maps.Keys(picked)); fmt.Sprint(got) != fmt.Sprint(s.Picks) {
 			return fmt.Errorf("picked %v, want %v", got, s.Picks)
 		}
 	}

@@ -106,8 +106,7 @@ func (c *Client) Register(ctx context.Context, service string, instance Instance
 		return nil, c.explain(err)
 	}
 	ctx, r.stop = c.untilClose(context.Background())
-	c.tasks.Add(1)
-	go r.run(ctx)
+	c.tasks.Go(func() { r.run(ctx) })
 	return r, nil
 }
 
@@ -198,7 +197,6 @@ func (r *Registration) logLoss(cause string) {
 }
 
 func (r *Registration) run(ctx context.Context) {
-	defer r.client.tasks.Done()
 	defer close(r.done)
 	defer r.stop()
 	for pace := (backoff{}); r.gate.enter(ctx); {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log"
 	"reflect"
-	"sort"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -49,8 +49,7 @@ func (c *Client) Resolver(ctx context.Context, service string, tags ...string) (
 // ResolverWith is like Resolver, but accepts options. Without a quorum, the resolver prefers the stale list of
 // a member to cached instances only if that list is newer, is not empty and comes from the same cluster.
 func (c *Client) ResolverWith(ctx context.Context, service string, options ResolverOptions) (*Resolver, error) {
-	tags := append([]string(nil), options.Tags...)
-	sort.Strings(tags)
+	tags := slices.Sorted(slices.Values(options.Tags))
 	cache, err := c.newCache(options.CacheFile, fmt.Sprintf("service %q tags %q", service, tags))
 	if err != nil {
 		return nil, err
@@ -62,7 +61,7 @@ func (c *Client) ResolverWith(ctx context.Context, service string, options Resol
 		broken: func() { r.isCurrent.Store(false) }}
 	limit := c.timeout
 	if deadline, ok := ctx.Deadline(); ok {
-		limit = shorter(limit, time.Until(deadline))
+		limit = min(limit, time.Until(deadline))
 	}
 	err = r.subscription.start(ctx, c, &w.watch, func(ctx context.Context) error {
 		w.loadCache()

@@ -84,11 +84,10 @@ func (c *Client) TransportWith(base http.RoundTripper, options TransportOptions)
 		}
 		if ctx, leave, err := c.enter(context.Background()); err == nil {
 			ctx, t.closeBase = context.WithCancel(ctx)
-			go func() {
+			context.AfterFunc(ctx, func() {
 				defer leave()
-				<-ctx.Done()
 				own.CloseIdleConnections()
-			}()
+			})
 		}
 		t.base = own
 	}

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/pprof"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -49,7 +49,7 @@ func TestTheTransportBalancesRequestsAndFollowsTheRegistry(t *testing.T) {
 	register(client, "web", "b", echo(t, "b"))
 	request := must(http.NewRequest(http.MethodGet, "http://web.service.holdfast/x?y", nil))
 	bodies := []string{bodyOf(caller.Do(request)), bodyOf(caller.Do(request))}
-	sort.Strings(bodies)
+	slices.Sort(bodies)
 	wantEqual(t, bodies, []string{"a web.service.holdfast/x?y ", "b web.service.holdfast/x?y "})
 	wantEqual(t, request.URL.Host, "web.service.holdfast")
 
@@ -104,7 +104,6 @@ func TestAStreamedBodyIsSentAfterARefusedConnectionAndItsErrorsExcludeNothing(t 
 	stopped := serve(t, nil)
 	register(client, "web", "stopped", stopped.URL)
 	for _, name := range []string{"a", "b", "c"} {
-		name := name
 		register(client, "web", name, serve(t, func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			fmt.Fprintf(w, "%s %s", name, body)

@@ -204,7 +204,6 @@ func (s *search) probe(parent context.Context, candidate *route) *failure {
 }
 
 func (s *search) runRound(plan *schedule) {
-	defer s.probers.Done()
 	better := s.round(plan.ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -250,8 +249,7 @@ func (s *search) advance() {
 	} else {
 		s.hasFailed = false
 	}
-	s.probers.Add(1)
-	go s.runRound(plan)
+	s.probers.Go(func() { s.runRound(plan) })
 }
 
 // pause sets the time of the next round.

@@ -2,6 +2,8 @@ package holdfast
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -47,7 +49,7 @@ func (data *cachedInstances) isComparable() bool { return data.ClusterID != 0 &&
 func (w *serviceWatch) run(ctx context.Context, quorumWait time.Duration) error {
 	c, ready := w.client, w.resolver.subscription.ready
 	if !isDone(ready) && w.cache != nil && w.cacheErr == nil && c.outages.hasFallenBack() {
-		return w.runAfterStaleStart(ctx, shorter(quorumWait/2, briefMemberWait))
+		return w.runAfterStaleStart(ctx, min(quorumWait/2, briefMemberWait))
 	}
 	first, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -319,7 +321,7 @@ func (v *serviceView) inUse(lost []string, now time.Time) (instances []Backend) 
 			delete(v.departed, id)
 		}
 	}
-	for _, id := range sortedKeys(usable) {
+	for _, id := range slices.Sorted(maps.Keys(usable)) {
 		if hasTags(usable[id].Instance, v.tags) {
 			instances = append(instances, usable[id])
 		}

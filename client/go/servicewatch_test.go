@@ -47,14 +47,12 @@ func TestACacheFileThatCannotBeComparedIsPreferredToAMember(t *testing.T) {
 		must(0, os.WriteFile(file, fmt.Appendf(nil, "holdfast-cache 1 %x\n%s", sha256.Sum256([]byte(body)), body), 0o600))
 		client := connect(t, holdfast.Options{Endpoints: []string{serveStaleList(t)}, Timeout: 12 * time.Second,
 			ErrorLog: log.New(io.Discard, "", 0)})
-		cases.Add(1)
-		go func() {
-			defer cases.Done()
+		cases.Go(func() {
 			resolver := must(client.ResolverWith(background, "web", holdfast.ResolverOptions{CacheFile: file}))
 			if got := must(resolver.Pick()).ID; got != want {
 				t.Errorf("with %s, got the instance %q", position, got)
 			}
-		}()
+		})
 	}
 	cases.Wait()
 }

@@ -51,8 +51,7 @@ func (m *multiplexer) open(batch []*watch, trial *route, detour int) {
 		var ctx context.Context
 		ctx, s.cancel = context.WithCancel(m.client.connected)
 		m.streams = append(m.streams, s)
-		m.readers.Add(1)
-		go s.read(ctx, needsToken)
+		m.readers.Go(func() { s.read(ctx, needsToken) })
 	}
 }
 
@@ -95,7 +94,6 @@ func (m *multiplexer) close(s *sharedStream) (watches []*watch) {
 
 func (s *sharedStream) read(ctx context.Context, needsToken bool) {
 	m := s.owner
-	defer m.readers.Done()
 	var f *failure
 	if needsToken {
 		s.token, f = m.client.auth.token(ctx)

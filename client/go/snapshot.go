@@ -3,7 +3,7 @@ package holdfast
 import (
 	"fmt"
 	"log"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -75,7 +75,7 @@ func (s *Snapshot) Keys() (keys []string) {
 			}
 		}
 	}
-	sort.Strings(keys)
+	slices.Sort(keys)
 	return keys
 }
 

@@ -111,13 +111,13 @@ func (all *idleLeases) sweep() {
 	for _, l := range leases {
 		ctx, lifetime := all.client.lingering, idleTime
 		if spares[l.ttl] == l.lease {
-			ctx, lifetime = all.revoking, spareTTLs*shorter(l.ttl, maxSpareTime/spareTTLs)
+			ctx, lifetime = all.revoking, spareTTLs*min(l.ttl, maxSpareTime/spareTTLs)
 		}
 		if left := lifetime - now.Sub(l.since); left <= 0 || all.closed {
 			all.revoke(ctx, l.lease)
 		} else {
 			all.leases = append(all.leases, l)
-			all.sweepWithin(longer(left, sweepInterval))
+			all.sweepWithin(max(left, sweepInterval))
 		}
 	}
 	if len(all.spares()) > 0 { // With a long TTL, all connections would close before the first renewal.
@@ -141,12 +141,10 @@ func (all *idleLeases) spares() map[time.Duration]*lease {
 func (all *idleLeases) revoke(ctx context.Context, l *lease) {
 	c := all.client
 	l.end("the lease was revoked")
-	c.tasks.Add(1)
-	go func() {
-		defer c.tasks.Done()
+	c.tasks.Go(func() {
 		_ = c.retry(ctx, &request{method: "leases/revoke", body: object{"lease": l.id}, timeout: l.ttl,
 			isQuiet: true, mayBorrow: true})
-	}()
+	})
 }
 
 // close starts all revocations.

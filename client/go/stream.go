@@ -203,7 +203,7 @@ func (c *Client) readEvents(ctx context.Context, s *stream, reader *silenceReade
 		switch e.name {
 		case "started", "heartbeat":
 			if e.HeartbeatMs != 0 {
-				reader.limit = 3 * longer(s.heartbeat, time.Duration(e.HeartbeatMs)*time.Millisecond)
+				reader.limit = 3 * max(s.heartbeat, time.Duration(e.HeartbeatMs)*time.Millisecond)
 			}
 		case "ended":
 			if !s.isShared {

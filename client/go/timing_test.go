@@ -205,7 +205,7 @@ func TestThePauseAfterAFailureGrowsUnlessALockIsHeld(t *testing.T) {
 					m.awaitResponses(0)
 					renewal = m.wantRenewal(pause/2, pause)
 					if !isHeld {
-						pause = holdfast.Shorter(2*pause, m.ttl/6)
+						pause = min(2*pause, m.ttl/6)
 					}
 				}
 			})
@@ -228,7 +228,7 @@ func TestAWaiterOutlastsItsSafeTime(t *testing.T) {
 		_, result := m.request()
 		m.clock.Advance(0)
 		m.clock.Jump(10 * m.ttl)
-		m.clock.Advance(holdfast.Shorter(m.renewal, 250*ms))
+		m.clock.Advance(min(m.renewal, 250*ms))
 		m.confirm(m.next(keepAlive))
 		wantEqual(t, m.granted(result).IsSafe(), true)
 	})

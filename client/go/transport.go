@@ -53,7 +53,7 @@ func (c *trackedConn) Close() error {
 
 // linkDelay extends the limits of connections and streams, which must also work before the first renewal.
 func (d *dialer) linkDelay() time.Duration {
-	return longer(d.roundTrip.get(), shorter(d.connectTime.get(), maxConnectTime))
+	return max(d.roundTrip.get(), min(d.connectTime.get(), maxConnectTime))
 }
 
 // measured makes dial update connectTime, unless the connections are for renewals.
@@ -66,7 +66,7 @@ func (d *dialer) measured(p pool, dial dialFunc) dialFunc {
 		conn, err := dial(ctx, network, address)
 		elapsed := time.Since(start)
 		if cause := net.Error(nil); ctx.Err() != nil || errors.As(err, &cause) && cause.Timeout() {
-			elapsed = longer(elapsed, d.connectTime.get()) // The elapsed time is only a lower bound.
+			elapsed = max(elapsed, d.connectTime.get()) // The elapsed time is only a lower bound.
 		}
 		d.connectTime.set(elapsed)
 		return conn, err
@@ -329,7 +329,7 @@ func (r *route) sendByTransport(ctx context.Context, p pool, method, token strin
 // retryAfter returns 0 if the overloaded member keeps the connection and sends no hint.
 func retryAfter(response *http.Response) time.Duration {
 	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 32); err == nil && seconds > 0 {
-		return shorter(time.Duration(seconds)*time.Second, time.Minute)
+		return min(time.Duration(seconds)*time.Second, time.Minute)
 	}
 	if response.Close {
 		return time.Second

@@ -78,7 +78,6 @@ func TestShortRequestsAreLimitedButRenewalsReleasesAndStreamsAreNot(t *testing.T
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	target := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the redirect was followed") })
 	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {
-		status := status
 		ctx, cancel := context.WithCancel(background)
 		var requests atomic.Int32
 		member := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -113,7 +112,6 @@ func TestOnlyTheStateMachineSettlesAnAmbiguousWrite(t *testing.T) {
 	member := forwardTo(holdfasttest.Start(t).Endpoint)
 	for code, settles := range map[holdfast.Code]bool{holdfast.ErrRevisionMismatch: true,
 		holdfast.ErrPermissionDenied: false, holdfast.ErrInvalidArgument: false, "future_code": false} {
-		code := code
 		var writes atomic.Int32
 		front := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			switch {

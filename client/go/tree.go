@@ -1,7 +1,7 @@
 package holdfast
 
 import (
-	"math/rand"
+	"math/rand/v2"
 	"strings"
 )
 

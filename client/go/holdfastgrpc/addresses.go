@@ -55,20 +55,10 @@ func incarnations(backends []holdfast.Backend) map[string]incarnation {
 	return processes
 }
 
-// An addressBook keeps the attributes of unchanged addresses, because old versions of gRPC compare the pointers.
-type addressBook map[string]*attributes.Attributes
-
-func (book addressBook) update(current map[string]incarnation, serverName string) (list []resolver.Address) {
-	for address := range book {
-		if _, ok := current[address]; !ok {
-			delete(book, address)
-		}
-	}
-	for address, process := range current {
-		if known := book[address]; known == nil || known.Value(incarnationKey{}) != process {
-			book[address] = attributes.New(incarnationKey{}, process)
-		}
-		list = append(list, resolver.Address{Addr: address, ServerName: serverName, Attributes: book[address]})
+// addresses returns one address for each host and port, with the incarnation of the processes behind it.
+func addresses(backends []holdfast.Backend) (list []resolver.Address) {
+	for address, process := range incarnations(backends) {
+		list = append(list, resolver.Address{Addr: address, Attributes: attributes.New(incarnationKey{}, process)})
 	}
 	return list
 }

@@ -25,10 +25,7 @@ const maxOpenTime = 30 * time.Second
 func init() { balancer.Register(balancerBuilder{}) }
 
 // An instanceList is the attribute in which the resolver passes the instances of all zones to the balancer.
-type instanceList struct {
-	backends   []holdfast.Backend
-	serverName string
-}
+type instanceList struct{ backends []holdfast.Backend }
 
 type instanceListKey struct{}
 
@@ -39,15 +36,13 @@ func (balancerBuilder) Name() string { return BalancerName }
 func (balancerBuilder) Build(conn balancer.ClientConn, options balancer.BuildOptions) balancer.Balancer {
 	p := &picker{maxOpenTime: maxOpenTime}
 	connections := base.NewBalancerBuilder(BalancerName, p, base.Config{HealthCheck: true})
-	return &serviceBalancer{Balancer: connections.Build(conn, options), picker: p, book: addressBook{}}
+	return &serviceBalancer{Balancer: connections.Build(conn, options), picker: p}
 }
 
-// A serviceBalancer leaves the connections to gRPC's base balancer, which hides the differences between the
-// versions of gRPC.
+// A serviceBalancer leaves the connections to gRPC's base balancer.
 type serviceBalancer struct {
 	balancer.Balancer
 	picker *picker
-	book   addressBook
 }
 
 // UpdateClientConnState connects to all zones, so that calls can leave a zone whose instances fail.
@@ -59,7 +54,7 @@ func (b *serviceBalancer) UpdateClientConnState(state balancer.ClientConnState) 
 		}
 	}
 	b.picker.setBackends(list.backends)
-	state.ResolverState = resolver.State{Addresses: b.book.update(incarnations(list.backends), list.serverName)}
+	state.ResolverState = resolver.State{Addresses: addresses(list.backends)}
 	err := b.Balancer.UpdateClientConnState(state)
 	if isForeign {
 		b.ResolverError(errors.New("holdfast: the load balancing policy needs a target holdfast:///SERVICE"))

@@ -1,10 +1,18 @@
 module holdfast/holdfastgrpc
 
-go 1.19
+go 1.27
 
-// The application selects the version of google.golang.org/grpc, so do not run "go mod tidy" here. Requiring an
-// old version would add the genproto of 2020 to every application, which makes imports of a current gRPC
-// ambiguous. Requiring a newer version would exclude the applications that use an older one.
-require holdfast v0.0.0
+require (
+	google.golang.org/grpc v1.86.0
+	holdfast v0.0.0
+)
+
+require (
+	golang.org/x/net v0.60.0 // indirect
+	golang.org/x/sys v0.48.0 // indirect
+	golang.org/x/text v0.42.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
+)
 
 replace holdfast => ../

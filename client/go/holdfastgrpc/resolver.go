@@ -6,9 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand"
+	"math/rand/v2"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,7 +46,7 @@ type Options struct {
 // NewBuilder returns the resolver of the scheme "holdfast". Pass the result to grpc.WithResolvers or
 // resolver.Register. Keep the client open for as long as the gRPC connections are in use.
 func NewBuilder(client *holdfast.Client, options Options) resolver.Builder {
-	options.Tags = append([]string(nil), options.Tags...)
+	options.Tags = slices.Clone(options.Tags)
 	return &builder{client: client, options: options}
 }
 
@@ -68,17 +69,12 @@ type lastList struct {
 func (b *builder) remember(q query, instances []holdfast.Backend) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var kept []lastList
-	for _, list := range b.lastLists {
-		if list.query != q {
-			kept = append(kept, list)
-		}
-	}
+	kept := slices.DeleteFunc(b.lastLists, func(list lastList) bool { return list.query == q })
 	if len(instances) > 0 {
 		kept = append(kept, lastList{q, instances})
 	}
 	if b.lastLists = kept; len(kept) > maxLastLists {
-		b.lastLists = kept[1:]
+		b.lastLists = slices.Delete(kept, 0, 1)
 	}
 }
 
@@ -103,8 +99,7 @@ func (b *builder) Build(target resolver.Target, conn resolver.ClientConn,
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &watcher{builder: b, query: q, conn: conn, cancel: cancel, book: addressBook{},
-		random: rand.New(rand.NewSource(time.Now().UnixNano()))}
+	w := &watcher{builder: b, query: q, conn: conn, cancel: cancel}
 	go w.run(ctx)
 	return w, nil
 }
@@ -116,10 +111,8 @@ type watcher struct {
 	conn   resolver.ClientConn
 	cancel context.CancelFunc
 
-	updating sync.Mutex // guards the following fields, and orders the updates of conn
+	updating sync.Mutex // guards hasList, and orders the updates of conn
 	hasList  bool
-	book     addressBook
-	random   *rand.Rand // In Go 1.19, the global source has the same seed in every process.
 }
 
 // ResolveNow does nothing, because the cluster pushes every change.
@@ -176,13 +169,11 @@ func (w *watcher) open(ctx context.Context) *holdfast.Resolver {
 			return nil
 		}
 		select {
-		case <-time.After(w.jitter(pause)):
+		case <-time.After(pause/2 + rand.N(pause/2)):
 		case <-ctx.Done():
 			return nil
 		}
-		if pause < maxPause {
-			pause *= 2
-		}
+		pause = min(2*pause, maxPause)
 	}
 }
 
@@ -196,22 +187,16 @@ func (w *watcher) discardLastList() {
 	}
 }
 
-func (w *watcher) jitter(d time.Duration) time.Duration {
-	w.updating.Lock()
-	defer w.updating.Unlock()
-	return d/2 + time.Duration(w.random.Int63n(int64(d/2)))
-}
-
 // update requires w.updating.
 func (w *watcher) update(instances []holdfast.Backend) {
 	w.hasList = true
 	backends := candidates(instances, w.options.PortName)
-	list := w.book.update(incarnations(nearest(backends)), w.serverName)
+	list := addresses(nearest(backends))
 	// With the default policy, pick_first, all clients would otherwise connect to the same instance.
-	w.random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	// Current versions of gRPC return an error here to request another lookup, which a watch does not need.
+	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	// gRPC returns an error here to request another lookup, which a watch does not need.
 	w.conn.UpdateState(resolver.State{Addresses: list,
-		Attributes: attributes.New(instanceListKey{}, &instanceList{backends, w.serverName})})
+		Attributes: attributes.New(instanceListKey{}, &instanceList{backends})})
 	if len(instances) == 0 {
 		w.conn.ReportError(fmt.Errorf("holdfast: service %q has no instance that can receive traffic", w.service))
 	} else if len(list) == 0 {

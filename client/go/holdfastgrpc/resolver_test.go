@@ -1,5 +1,3 @@
-//lint:file-ignore SA1019 The oldest supported gRPC has no replacement for Dial and WithInsecure.
-
 package holdfastgrpc
 
 import (
@@ -8,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -19,6 +16,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
@@ -83,10 +81,10 @@ func dialTarget(t *testing.T, builder resolver.Builder, target string) *grpc.Cli
 }
 
 func dialWithPolicy(t *testing.T, builder resolver.Builder, target, policy string) *grpc.ClientConn {
-	conn := must(grpc.Dial(target, grpc.WithResolvers(builder),
+	conn := must(grpc.NewClient(target, grpc.WithResolvers(builder),
 		grpc.WithDefaultServiceConfig(fmt.Sprintf(`{"loadBalancingPolicy": %q}`, policy)),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Hour, MaxDelay: time.Hour}}),
-		grpc.WithInsecure(), grpc.WithNoProxy()))
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }
@@ -169,7 +167,7 @@ func TestCallsRecoverWhenACrashedInstanceReturnsAtItsAddress(t *testing.T) {
 	awaitServers(t, conn, instance.HostPort())
 }
 
-// A second connection builds a second resolver, as a connection of current gRPC does after it has been idle.
+// A second connection builds a second resolver, as a connection does after it has been idle.
 func TestTheListSurvivesAClosedResolverDuringAnOutage(t *testing.T) {
 	server := holdfasttest.Start(t)
 	address, _ := serve(t, connect(t, server.Endpoint, 5*time.Second), "a", "v1")
@@ -206,17 +204,12 @@ func TestATargetSelectsTheNearestZone(t *testing.T) {
 	awaitServers(t, conn, next)
 }
 
-func TestBadParametersAreErrors(t *testing.T) {
-	for parameters, want := range map[string]string{"zone=a": `unknown parameter "zone"`, "near=a&near=b": "more than one",
-		"near=%zz": "malformed"} {
-		_, err := grpc.Dial("holdfast:///orders?"+parameters, grpc.WithResolvers(NewBuilder(nil, Options{})),
-			grpc.WithInsecure())
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got the error %v", parameters, err)
+func TestABadTargetFailsTheFirstCall(t *testing.T) {
+	for path, want := range map[string]string{"": "has no service", "orders?zone=a": `unknown parameter "zone"`,
+		"orders?near=a&near=b": "more than one", "orders?near=%zz": "malformed"} {
+		if got := call(dialTarget(t, NewBuilder(nil, Options{}), "holdfast:///"+path)); !strings.Contains(got, want) {
+			t.Errorf("%q: the call returned %q", path, got)
 		}
-	}
-	if got := parametersOf(struct{ URL url.URL }{url.URL{RawQuery: "near=a"}}); got != "near=a" {
-		t.Errorf("a target of current gRPC has the parameters %q", got)
 	}
 }
 
@@ -225,21 +218,11 @@ func TestAddressesUseTheNamedPortPreferWeightedInstancesAndStayEqual(t *testing.
 		{Instance: holdfast.Instance{Address: "a", Port: 1, Weight: 1, Ports: map[string]int{"grpc": 2}}},
 		{Instance: holdfast.Instance{Address: "::1", Port: 3, Ports: map[string]int{"grpc": 4, "admin": 5}}, Proximity: 1},
 	}
-	book := addressBook{}
 	for portName, want := range map[string]string{"": "a:1", "grpc": "a:2", "admin": "[::1]:5"} {
 		chosen := nearest(candidates(instances, portName))
-		got, again := book.update(incarnations(chosen), ""), book.update(incarnations(chosen), "")
-		if len(got) != 1 || got[0].Addr != want || again[0] != got[0] || len(book) != 1 {
+		got, again := addresses(chosen), addresses(chosen)
+		if len(got) != 1 || got[0].Addr != want || !again[0].Equal(got[0]) {
 			t.Errorf("port %q: got %v and %v, want %s", portName, got, again, want)
 		}
-	}
-}
-
-func TestATargetNeedsAServiceInAFieldOrAMethod(t *testing.T) {
-	if textOf("orders") != "orders" || textOf(func() string { return "orders" }) != "orders" {
-		t.Error("the service was not found")
-	}
-	if _, err := NewBuilder(nil, Options{}).Build(resolver.Target{}, nil, resolver.BuildOptions{}); err == nil {
-		t.Error("a target without a service was accepted")
 	}
 }

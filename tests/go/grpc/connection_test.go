@@ -57,7 +57,6 @@ func awaitState(t *testing.T, conn *grpc.ClientConn, want connectivity.State) {
 	}
 }
 
-// The oldest supported gRPC has no idle mode, so the tests of holdfastgrpc can only imitate that mode.
 func TestAnIdleConnectionResumesDuringAnOutage(t *testing.T) {
 	member := holdfasttest.Start(t)
 	client := must(holdfast.New(holdfast.Options{Endpoints: []string{member.Endpoint}, Timeout: 5 * time.Second,

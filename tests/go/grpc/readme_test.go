@@ -1,8 +1,7 @@
-// Package grpc_test uses holdfastgrpc as an application with a current gRPC does.
+// Package grpc_test uses holdfastgrpc as an application does.
 package grpc_test
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,8 +11,6 @@ import (
 
 	"holdfast/holdfasttest"
 )
-
-var upgrade = flag.Bool("upgrade", false, "use the newest libraries instead of the pinned ones, and run go get -u")
 
 const program = `package main
 
@@ -67,8 +64,7 @@ func firstMatch(pattern, file string) string {
 	return regexp.MustCompile(pattern).FindStringSubmatch(string(must(os.ReadFile(file))))[1]
 }
 
-// holdfastgrpc once required gRPC 1.33. "go mod tidy" selected that version with the genproto of 2020, and
-// "go get -u" then failed with "ambiguous import".
+// The application gets the pinned versions of this module, so that the test is reproducible.
 func TestTheStepsOfTheREADMEWork(t *testing.T) {
 	const commands, example = `(?m)((?:^    .*\n)+)`, "(?s)```go\n(.*?)```"
 	root, sdk := t.TempDir(), must(filepath.Abs("../../../client/go"))
@@ -85,28 +81,15 @@ func TestTheStepsOfTheREADMEWork(t *testing.T) {
 		}
 		return string(output)
 	}
-	wantCallToSucceed := func() {
-		t.Helper()
-		output := run("app", "go run -gcflags='holdfast/...=-N -l -dwarf=false' .")
-		if !strings.HasSuffix("\n"+output, "\nSERVING\n") {
-			t.Fatalf("the program printed %q", output)
-		}
-	}
 	run(".", `mkdir -p app origin/client; cp -R "$SOURCE/." origin/client/go`)
 	run("origin", "git init; git add .; git -c user.name=test -c user.email=test@example.com commit -m SDK")
 	run("app", "go mod init example\n"+firstMatch(commands, sdk+"/README.md")+firstMatch(commands, readme))
-	if graph := run("app", "go mod graph"); strings.Contains(graph, "google.golang.org") {
-		t.Errorf("holdfastgrpc selects libraries for the application:\n%s", graph)
-	}
 	source := strings.Replace(program, "EXAMPLE", firstMatch(example, readme), 1)
 	must(0, os.WriteFile(filepath.Join(root, "app/main.go"), []byte(source), 0o600))
-	if !*upgrade {
-		run("app", `cp "$PINS/go.sum" .; go mod edit $(sed -n 's/^\t\([^ ]*\) \(v[^ ]*\).*/-require=\1@\2/p' "$PINS/go.mod")`)
-	}
+	run("app", `cp "$PINS/go.sum" .; go mod edit $(sed -n 's/^\t\([^ ]*\) \(v[^ ]*\).*/-require=\1@\2/p' "$PINS/go.mod")`)
 	run("app", "go mod tidy")
-	wantCallToSucceed()
-	if *upgrade {
-		run("app", "go get -u")
-		wantCallToSucceed()
+	output := run("app", "go run -gcflags='holdfast/...=-N -l -dwarf=false' .")
+	if !strings.HasSuffix("\n"+output, "\nSERVING\n") {
+		t.Fatalf("the program printed %q", output)
 	}
 }

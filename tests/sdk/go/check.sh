@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the Go SDK and the programs that use it. Usage: check.sh build|test|grpc|oldest|newest|vet|staticcheck|gofmt
+# Checks the Go SDK and the programs that use it. Usage: check.sh build|test|grpc|vet|staticcheck|gofmt
 # `build` writes the adapter and the orders example into the directory $SDK_GO_BUILD.
 # $STATICCHECK replaces the version of staticcheck that tests/go/go.mod pins.
 set -eu
@@ -14,19 +14,13 @@ on_all_packages() {
   for module in client/go tests/sdk/go examples/orders/go tests/frameworks/go; do
     (cd "$module" && "$@" ./...)
   done
-  # holdfastgrpc takes its version of gRPC from the module that uses it.
+  # holdfastgrpc is checked from tests/go, so that gRPC and its dependencies are compiled only once.
   (cd tests/go && "$@" ./... holdfast/holdfastgrpc)
 }
 
 go_test() {
   python3 "$root/tests/run_suite.py" go -vet=off -count=1 -timeout=10m "$@"
 }
-
-# Optimizing would take longer than it saves. The parallel tests mostly wait, so they need no core each.
-test_sdk() (
-  cd client/go
-  CGO_ENABLED=1 go_test -race -gcflags='-N -l' -parallel=8 ./...
-)
 
 case "${1-}" in
   build)
@@ -35,7 +29,9 @@ case "${1-}" in
     (cd examples/orders/go && CGO_ENABLED=1 go build -race -ldflags=-w -o "$build/orders" .)
     ;;
   test)
-    test_sdk
+    cd client/go
+    # Optimizing would take longer than it saves. The parallel tests mostly wait, so they need no core each.
+    CGO_ENABLED=1 go_test -race -gcflags='-N -l' -parallel=8 ./...
     ;;
   grpc)
     cd tests/go
@@ -43,25 +39,12 @@ case "${1-}" in
     nice go build holdfast/holdfastgrpc
     go_test holdfast/holdfastgrpc ./grpc
     ;;
-  oldest)
-    prefix=$(tests/toolchain go=1.19) || exit
-    # By default, conda-forge's Go uses conda-forge's C compiler.
-    export PATH="$prefix/bin:$PATH" CC=cc
-    unset GOROOT
-    test_sdk
-    cd client/go/holdfastgrpc
-    go_test -modfile="$root/tests/go/oldest_grpc.mod" .
-    ;;
-  newest)
-    cd tests/go
-    go_test ./grpc -upgrade
-    ;;
   vet)
     on_all_packages go vet
     cd client/go
-    # Compiles the files for other systems and for Go 1.19. A cross build would first compile its standard library.
+    # Compiles the files for other systems. A cross build would first compile its standard library.
     files=$(GOOS=windows go list -f '{{join .GoFiles " "}}' .)
-    echo "$files" | sed 's/cause\.go/cause_go119.go/' | xargs go vet
+    echo "$files" | xargs go vet
     ;;
   staticcheck)
     staticcheck=${STATICCHECK:-$(cd tests/go && go tool -n staticcheck)}
@@ -73,7 +56,7 @@ case "${1-}" in
     test -z "$difference"
     ;;
   *)
-    echo "usage: $0 build|test|grpc|oldest|newest|vet|staticcheck|gofmt" >&2
+    echo "usage: $0 build|test|grpc|vet|staticcheck|gofmt" >&2
     exit 2
     ;;
 esac

@@ -1,6 +1,6 @@
 module adapter
 
-go 1.27.0
+go 1.27
 
 require holdfast v0.0.0
 
