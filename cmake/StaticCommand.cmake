@@ -53,7 +53,7 @@ set(toml ${PROJECT_BINARY_DIR}/generated/toml_implementation.cc)
 file(CONFIGURE OUTPUT ${toml} CONTENT "#define TOML_IMPLEMENTATION\n#include <toml++/toml.h>\n")
 
 add_executable(holdfast-static $<TARGET_OBJECTS:holdfast> ${toml})
-set_target_properties(holdfast-static PROPERTIES UNITY_BUILD OFF)
+set_target_properties(holdfast-static PROPERTIES UNITY_BUILD OFF HOLDFAST_STATIC_RUNTIME ON)
 target_compile_options(holdfast-static PRIVATE -w $<$<CONFIG:Release>:-O1>
                        $<TARGET_PROPERTY:tomlplusplus::tomlplusplus,INTERFACE_COMPILE_OPTIONS>)
 target_include_directories(holdfast-static SYSTEM PRIVATE $<TARGET_PROPERTY:tomlplusplus::tomlplusplus,INTERFACE_INCLUDE_DIRECTORIES>)

@@ -30,6 +30,7 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXE
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR}/${HOLDFAST_RUNTIME_DIR})
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 macro(holdfast_package component name section description)
@@ -49,7 +50,7 @@ macro(holdfast_package component name section description)
     holdfast_install_server_copyright(${CMAKE_CURRENT_SOURCE_DIR}/debian/copyright ${CMAKE_INSTALL_DATADIR}/doc/${name})
   elseif("${component}" STREQUAL "static")
     install(FILES ${made}/static/copyright ${doc})
-  else()
+  elseif(NOT "${component}" STREQUAL "runtime") # cmake/RuntimeLibraries.cmake installs GCC's licence.
     install(FILES debian/copyright ${doc})
   endif()
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${doc})
@@ -59,34 +60,41 @@ macro(holdfast_package component name section description)
   endforeach()
 endmacro()
 
+holdfast_package(runtime holdfast-runtime libs "GCC's C++ run-time libraries for the Holdfast programs. They are installed in\na private directory, and do not replace the system's libraries.")
 holdfast_package(server holdfast-server net "The Holdfast server, holdfastd, and its systemd unit. It runs as a single node\nor as a member of a highly available cluster, and also serves the etcd v3 API.")
 holdfast_package(tools holdfast net "The holdfast command, which reads and writes keys, registers services and\nruns commands under locks, and the load generator holdfast-bench.")
-holdfast_package(sdk libholdfast-dev libdevel "The C++20 client library, with its headers and a CMake package.")
+holdfast_package(sdk libholdfast-dev libdevel "The C++23 client library, with its headers and a CMake package.")
 
 if(TARGET holdfast-static)
   add_subdirectory(portable)
   set(static COMPONENT static EXCLUDE_FROM_ALL)
-  # The program also contains GCC's run-time libraries and the libraries that are compiled from headers.
+  # The program also contains the libraries that are compiled from headers.
   get_target_property(embedded holdfast-static HOLDFAST_ARCHIVES)
-  foreach(name libstdc++.a asio.hpp CLI/CLI.hpp nlohmann/json.hpp tl/expected.hpp toml++/toml.h)
+  list(FILTER embedded EXCLUDE REGEX "/libatomic\\.a$") # a part of GCC
+  foreach(name asio.hpp CLI/CLI.hpp nlohmann/json.hpp tl/expected.hpp toml++/toml.h utf8.h)
     unset(path)
-    find_file(path ${name} HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_CACHE)
+    find_file(path ${name} PATH_SUFFIXES utf8cpp NO_CACHE)
     list(APPEND embedded ${path})
   endforeach()
   install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" \"-DOWN=${CMAKE_CURRENT_SOURCE_DIR}/debian/copyright\"
-                                \"-DFILES=${embedded}\" \"-DOUTPUT=${made}/static/copyright\"
+                                \"-DGCC=${HOLDFAST_RUNTIME_LICENSE}\" \"-DFILES=${embedded}\" \"-DOUTPUT=${made}/static/copyright\"
                                 -P \"${PROJECT_SOURCE_DIR}/cmake/StaticCopyright.cmake\" COMMAND_ERROR_IS_FATAL ANY)" ${static})
   install(TARGETS holdfast-static RUNTIME ${static})
+  # Some compilers add their own directory to the RUNPATH of every program.
+  install(CODE "file(RPATH_REMOVE FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/holdfast-static\")" ${static})
   install(FILES ${made}/man1/holdfast.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 RENAME holdfast-static.1.gz ${static})
   install(FILES debian/holdfast-static.lintian-overrides DESTINATION ${CMAKE_INSTALL_DATADIR}/lintian/overrides
           RENAME holdfast-static ${static})
   holdfast_package(static holdfast-static net "A build of the holdfast command that needs only the C library. Copy it into\ncontainer images that lack the libraries of the package holdfast.")
 endif()
 
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps") # procps: the unit's /bin/kill
+# GCC's libraries are backward compatible, so a newer holdfast-runtime also serves the programs of an older release.
+set(runtime "holdfast-runtime (>= ${PROJECT_VERSION})")
+set(CPACK_DEBIAN_TOOLS_PACKAGE_DEPENDS "${runtime}")
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "${runtime}, adduser, procps") # procps: the unit's /bin/kill
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "holdfast, ca-certificates") # ca-certificates: HTTPS checks
 foreach(file conffiles postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
 endforeach()
-set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "capnproto, libcapnp-dev, libexpected-dev, libssl-dev, pkgconf, zlib1g-dev")
+set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "${runtime}, capnproto, libcapnp-dev, libexpected-dev, libssl-dev, pkgconf, zlib1g-dev")
 include(CPack)

@@ -14,7 +14,7 @@ add_dependencies(portable_command holdfast-static)
 get_target_property(libraries holdfast-static LINK_LIBRARIES)
 target_link_libraries(portable_command PRIVATE ${libraries})
 target_link_options(portable_command PRIVATE -static-pie LINKER:--gc-sections LINKER:--wrap=X509_get_default_cert_file)
-set_target_properties(portable_command PROPERTIES OUTPUT_NAME holdfast LINKER_LANGUAGE CXX)
+set_target_properties(portable_command PROPERTIES OUTPUT_NAME holdfast LINKER_LANGUAGE CXX HOLDFAST_STATIC_RUNTIME ON)
 
 add_executable(portable_launcher launcher.c)
 target_link_options(portable_launcher PRIVATE -static-pie)

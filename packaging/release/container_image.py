@@ -4,7 +4,7 @@ import json
 import pathlib
 import time
 
-from bundled import architecture, copy_licenses, copy_stripped, loader, owning_packages, shared_libraries
+from bundled import RUNTIME, architecture, copy_licenses, copy_runtime, copy_stripped, debian_libraries, loader, owning_packages
 from workspace import ReleaseError, Workspace, compress, copy, run, tar, timestamp, write
 
 USER_ID = 2379
@@ -27,14 +27,15 @@ def add_programs(workspace: Workspace, root: pathlib.Path) -> set[str]:
     """Returns: the Debian packages whose files were added."""
     programs = [workspace.build / "bin/holdfastd", workspace.build / "bin/holdfast"]
     for program in programs:
-        copy_stripped(program, root / "usr/bin" / program.name)
+        copy_stripped(program, root / "usr/bin" / program.name, f"/usr/{RUNTIME}")
+    copy_runtime(workspace, root / "usr" / RUNTIME)
     # Exec checks and templates need sh, and kubectl cp needs tar.
     for command in set(run(BUSYBOX, "--list").split()) - {"busybox"}:
         (root / "usr/bin" / command).symlink_to("busybox")
-    files = {file: file for file in (BUSYBOX, loader(programs[0]))} | shared_libraries(*programs, BUSYBOX)
-    for path, file in files.items():
-        copy(file, root / path.relative_to("/"))
-    return owning_packages(files.values())
+    files = {BUSYBOX, loader(programs[0])} | debian_libraries(workspace.build, *programs, BUSYBOX)
+    for file in files:
+        copy(file, root / file.relative_to("/"))
+    return owning_packages(files)
 
 
 def add_certificates(root: pathlib.Path) -> None:

@@ -4,6 +4,7 @@ import dataclasses
 import hashlib
 import os
 import pathlib
+import platform
 import shutil
 import subprocess
 import sys
@@ -38,6 +39,7 @@ class Artifact:
     targets: tuple[str, ...] = ()  # of CMake
     programs: tuple[str, ...] = ()  # paths in the build directory, which must have the release's version
     packages: tuple[str, ...] = ()  # of Debian, in addition to those of the build
+    tools: tuple[str, ...] = ()  # must be in PATH, because Debian's versions are too old
 
 
 PROGRAMS = ("bin/holdfastd", "bin/holdfast")
@@ -46,9 +48,9 @@ ARTIFACTS = {
     "tarball": Artifact(build_tarball, ("holdfastd", "portable"), ("bin/holdfastd", "packaging/portable/holdfast")),
     "image": Artifact(build_image, ("holdfastd", "holdfast"), PROGRAMS, ("busybox", "ca-certificates")),
     "chart": Artifact(build_chart),
-    "python": Artifact(build_python, packages=("python3-pip", "python3-setuptools", "python3-wheel")),
-    "npm": Artifact(build_npm),
-    "java": Artifact(build_java, packages=("default-jdk-headless", "maven")),
+    "python": Artifact(build_python),
+    "npm": Artifact(build_npm, tools=("npm",)),
+    "java": Artifact(build_java, tools=("javac", "mvn")),
     "go": Artifact(build_go),
     "cpp": Artifact(build_cpp),
 }
@@ -60,7 +62,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--output", type=pathlib.Path, default=TREE / "build/dist", metavar="DIR",
                         help="a new or empty directory for the files (default: build/dist)")
     parser.add_argument("--build-dir", type=pathlib.Path, metavar="DIR",
-                        help="use this finished CMake build, instead of installing packages and building build/debian")
+                        help="use this finished CMake build, instead of installing packages and building build/release")
     arguments = parser.parse_args()
     for name in arguments.artifacts:
         if name not in ARTIFACTS:
@@ -68,15 +70,25 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
+def check_tools(artifacts: dict[str, Artifact]) -> None:
+    """Fails before the long compilation. Maven checks its own version and Java's."""
+    problems = [f"the artifact {name} needs {tool} in PATH"
+                for name, artifact in artifacts.items() for tool in artifact.tools if shutil.which(tool) is None]
+    if "python" in artifacts and sys.version_info < (3, 15):
+        problems.append(f"the artifact python needs Python 3.15 or later, but python3 is {platform.python_version()}")
+    if problems:
+        raise ReleaseError(f"{'; '.join(problems)}. See docs/start/installing.md, or name only the other artifacts.")
+
+
 def install_and_compile(artifacts: list[Artifact]) -> pathlib.Path:
     """Returns: the build directory."""
     commands = [["scripts/deps", *(word for artifact in artifacts for package in artifact.packages for word in ("--with", package))]]
     if targets := sorted({target for artifact in artifacts for target in artifact.targets}):
-        commands.append(["scripts/build", "--preset", "debian", *targets])
+        commands.append(["scripts/build", "--preset", "release", *targets])
     for command in commands:
         if subprocess.run(command, cwd=TREE, check=False).returncode != 0:
             raise ReleaseError(f"{command[0]} failed. Its messages are above.")
-    return TREE / "build/debian"
+    return TREE / "build/release"
 
 
 def write_checksums(directory: pathlib.Path) -> None:
@@ -86,6 +98,7 @@ def write_checksums(directory: pathlib.Path) -> None:
 
 def release(artifacts: dict[str, Artifact], build: pathlib.Path | None, output: pathlib.Path) -> None:
     version = source_version()
+    check_tools(artifacts)
     output.mkdir(parents=True, exist_ok=True)
     if any(output.iterdir()):
         raise ReleaseError(f"{output} is not empty. Remove it, or choose another directory with --output.")
@@ -94,7 +107,7 @@ def release(artifacts: dict[str, Artifact], build: pathlib.Path | None, output: 
     for program in programs:
         check_program_version(build / program, version)
     if "bin/holdfastd" in programs:
-        check_debian_libraries_suffice(build / "bin/holdfastd")
+        check_debian_libraries_suffice(build)
 
     # The output directory stays empty until every artifact is built.
     with tempfile.TemporaryDirectory(prefix="holdfast-release.") as temporary:

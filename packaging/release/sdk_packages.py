@@ -1,12 +1,17 @@
 """The packages of the five SDKs."""
-from workspace import TREE, Workspace, copy, copy_source, pack, run
+import sys
+
+from workspace import TREE, Workspace, copy, copy_source, pack, run, write
+
+PYTHON_BUILD_TOOLS = "setuptools==84.2.1\nwheel==0.48.0\n"
 
 
 def build_python(workspace: Workspace) -> None:
     source = copy_source("client/python", workspace.scratch / "python")
-    # Debian's Python has the build tools, so pip downloads nothing.
-    run("/usr/bin/python3", "-I", "-m", "pip", "--isolated", "--disable-pip-version-check", "--no-cache-dir", "wheel", "--no-index",
-        "--no-deps", "--no-build-isolation", "--wheel-dir", workspace.output, source)
+    constraints = workspace.scratch / "constraints.txt"
+    write(constraints, PYTHON_BUILD_TOOLS)
+    run(sys.executable, "-I", "-m", "pip", "--disable-pip-version-check", "wheel", "--no-deps", "--build-constraint", constraints,
+        "--wheel-dir", workspace.output, source)
 
 
 def build_npm(workspace: Workspace) -> None:

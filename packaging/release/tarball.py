@@ -1,5 +1,5 @@
 """The tarball for any Linux distribution. packaging/portable/README.md explains its layout."""
-from bundled import architecture, copy_licenses, copy_stripped, loader, owning_packages, shared_libraries
+from bundled import architecture, copy_licenses, copy_runtime, copy_stripped, debian_libraries, loader, owning_packages
 from workspace import TREE, Workspace, copy, copy_source, pack, run
 
 
@@ -13,11 +13,12 @@ def build_tarball(workspace: Workspace) -> None:
     copy_stripped(server, top / "lib/holdfastd")
     copy(loader(server), top / "lib/loader/holdfastd")
     (top / "lib/loader/etcd").symlink_to("holdfastd")
-    libraries = shared_libraries(server)
-    for library, file in libraries.items():
-        copy(file, top / "lib" / library.name)
+    libraries = debian_libraries(workspace.build, server)
+    for library in libraries:
+        copy(library, top / "lib" / library.name)
+    copy_runtime(workspace, top / "lib")
     run(top / "bin/holdfastd", "--version")  # fails if the build needs newer libraries than Debian's
-    copy_licenses(workspace, owning_packages(libraries.values()), top / "licenses")
+    copy_licenses(workspace, owning_packages(libraries), top / "licenses")
 
     # The manual keeps the layout of the repository, because its pages link to each other by relative paths.
     copy_source("docs", top / "docs")
