@@ -224,7 +224,7 @@ func (lists revocationLists) verify(state tls.ConnectionState) error {
 
 func (lists revocationLists) revokes(cert, issuer *x509.Certificate) bool {
 	for _, list := range lists {
-		for _, revoked := range list.RevokedCertificates {
+		for _, revoked := range list.RevokedCertificateEntries {
 			if revoked.SerialNumber.Cmp(cert.SerialNumber) == 0 && list.CheckSignatureFrom(issuer) == nil {
 				return true
 			}

@@ -123,7 +123,6 @@ func main() {
 	var acquiring, holding sync.WaitGroup
 	ready, ended := make(chan struct{}), make(chan struct{})
 	hold := func(seconds string, number int) {
-		defer holding.Done()
 		ttl := must(time.ParseDuration(seconds + "s"))
 		// The renewals are spread evenly, so that a fault hits every phase of the interval.
 		time.Sleep(system.renewalInterval(ttl) * time.Duration(number) / time.Duration(count))
@@ -135,8 +134,7 @@ func main() {
 	for _, seconds := range os.Args[4:] {
 		for number := 0; number < count; number++ {
 			acquiring.Add(1)
-			holding.Add(1)
-			go hold(seconds, number)
+			holding.Go(func() { hold(seconds, number) })
 		}
 	}
 	acquiring.Wait()
