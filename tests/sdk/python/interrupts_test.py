@@ -2,7 +2,6 @@
 import asyncio
 import contextlib
 import random
-import sys
 
 from sdk_case import PATIENCE, SdkCase, holdfast
 

@@ -51,9 +51,8 @@ def application(environ, start_response):
     return []
 """
 GUNICORN_CONFIG, = re.findall(r"```python\n(# gunicorn.conf.py.*?)```", (SDK / "README.md").read_text(), re.S)
-# uWSGI embeds the system's Python, which can import h11 from the tests' environment.
-UWSGI = ["uwsgi", "--plugin=python3", "--http-socket=127.0.0.1:0", "--module=site_under_test", "--need-app",
-         "--pythonpath=" + sysconfig.get_path("purelib")]
+# Debian's uWSGI embeds Debian's Python, which is too old for the SDK. pyuwsgi is the same server as a module of this Python.
+UWSGI = [f"{sysconfig.get_path('scripts')}/pyuwsgi", "--http-socket=127.0.0.1:0", "--module=site_under_test", "--need-app"]
 
 
 class WebServers(SdkCase):
@@ -182,13 +181,17 @@ class WebServers(SdkCase):
         self.assertTrue((self.directory / "cache.instances").exists())
 
     def test_uwsgi_without_threads_rejects_a_registration_and_names_the_option(self) -> None:
-        version = subprocess.check_output(["uwsgi", "--version"], text=True, timeout=PATIENCE)
-        if [int(part) for part in version.partition("-")[0].split(".")] >= [2, 0, 27]:
-            self.skipTest("this version of uWSGI always enables threads")
-        done = subprocess.run(UWSGI, cwd=self.directory, env=self.environment(), stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
-        self.assertRegex(done.stderr, "InvalidArgumentError: .*--enable-threads")
-        self.assertEqual(self.client.get(self.name).text, "a plain call works")
+        output = self.run_program("""
+            import types
+            sys.modules["uwsgi"] = types.SimpleNamespace(has_threads=0)  # The pinned uWSGI always enables threads.
+            with holdfast.Client() as client:
+                client.put(NAME, "a plain call works")
+                try:
+                    client.register(NAME, id="web-1", address="127.0.0.1", port=8081)
+                except holdfast.InvalidArgumentError as error:
+                    print(error)
+        """)
+        self.assertIn("--enable-threads", output)
 
     def test_idle_uwsgi_workers_report_health_with_enable_threads(self) -> None:
         self.start(*UWSGI, "--enable-threads", "--master", "--processes=2", "--lazy-apps")
