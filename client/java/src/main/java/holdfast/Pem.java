@@ -2,8 +2,6 @@ package holdfast;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -13,16 +11,16 @@ import java.security.PublicKey;
 import java.security.Signature;
 import java.security.cert.CRL;
 import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
-import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
-import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /** Reads certificates, revocation lists and private keys from PEM files. */
 final class Pem {
@@ -32,40 +30,41 @@ final class Pem {
     private static final int OCTET_STRING = 0x04;
     private static final byte[] VERSION_0 = {0x02, 1, 0};
 
+    private record Block(String label, byte[] der) {
+    }
+
     private Pem() {
     }
 
-    static Collection<? extends Certificate> certificates(String kind, Path file) {
+    static List<Certificate> certificates(String kind, Path file) {
+        List<Certificate> certificates = new ArrayList<>();
         try {
-            return CertificateFactory.getInstance("X.509")
-                    .generateCertificates(select(kind, file, "CERTIFICATE"));
+            for (Block block : blocks(kind, file, "CERTIFICATE")) {
+                certificates.add(x509().generateCertificate(new ByteArrayInputStream(block.der())));
+            }
         } catch (GeneralSecurityException e) {
             throw damaged(kind, file, e);
         }
+        return certificates;
     }
 
     static List<CRL> revocationLists(Path file) {
+        List<CRL> lists = new ArrayList<>();
         try {
-            return List.copyOf(
-                    CertificateFactory.getInstance("X.509").generateCRLs(select("CRL", file, "X509 CRL")));
+            for (Block block : blocks("CRL", file, "X509 CRL")) {
+                lists.add(x509().generateCRL(new ByteArrayInputStream(block.der())));
+            }
         } catch (GeneralSecurityException e) {
             throw damaged("CRL", file, e);
         }
+        return lists;
     }
 
     /** Reads the PKCS#8, PKCS#1 or SEC1 key that belongs to a certificate's public key. */
     static PrivateKey privateKey(Path file, PublicKey publicKey) {
-        MatchResult block = blocks("key", file, "PRIVATE KEY").getFirst();
-        Arguments.require(!block.group(1).startsWith("ENCRYPTED") && !block.group(2).contains(":"),
-                "the key file %s is encrypted; decrypt it with \"openssl pkey\"", file);
-        byte[] der;
-        try {
-            der = Base64.getMimeDecoder().decode(block.group(2));
-        } catch (IllegalArgumentException e) {
-            throw damaged("key", file, e);
-        }
-        byte[] pkcs8 = block.group(1).equals("PRIVATE KEY") ? der
-                : element(SEQUENCE, VERSION_0, algorithmOf(publicKey), element(OCTET_STRING, der));
+        Block block = blocks("key", file, "PRIVATE KEY").get(0);
+        byte[] pkcs8 = block.label().equals("PRIVATE KEY") ? block.der()
+                : element(SEQUENCE, VERSION_0, algorithmOf(publicKey), element(OCTET_STRING, block.der()));
         String mismatch = "the key file " + file + " does not contain the key of the client certificate";
         try {
             KeyFactory factory = KeyFactory.getInstance(publicKey.getAlgorithm());
@@ -74,7 +73,8 @@ final class Pem {
             return key;
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalArgumentException("this Java runtime does not support the "
-                    + publicKey.getAlgorithm() + " key in " + file, e);
+                    + publicKey.getAlgorithm() + " key in " + file
+                    + "; before Java 22, a jlink image needs the module jdk.crypto.ec", e);
         } catch (GeneralSecurityException e) {
             throw new IllegalArgumentException(mismatch, e);
         }
@@ -114,21 +114,27 @@ final class Pem {
         return der.toByteArray();
     }
 
-    /**
-     * Omits the other blocks of a file, such as a key, which CertificateFactory would reject. A space is the
-     * only separator that the factory accepts after every kind of line ending.
-     */
-    private static InputStream select(String kind, Path file, String label) {
-        return new ByteArrayInputStream(blocks(kind, file, label).stream().map(MatchResult::group)
-                .collect(Collectors.joining(" ")).getBytes(StandardCharsets.UTF_8));
-    }
-
-    private static List<MatchResult> blocks(String kind, Path file, String label) {
-        List<MatchResult> blocks = BLOCK.matcher(TextFile.read(kind, file, 16 << 20)).results()
-                .filter(block -> block.group(1).endsWith(label)).toList();
+    private static List<Block> blocks(String kind, Path file, String label) {
+        List<Block> blocks = new ArrayList<>();
+        Matcher match = BLOCK.matcher(TextFile.read(kind, file, 16 << 20));
+        while (match.find()) {
+            if (match.group(1).endsWith(label)) {
+                Arguments.require(!match.group(1).startsWith("ENCRYPTED") && !match.group(2).contains(":"),
+                        "the %s file %s is encrypted; decrypt it with \"openssl pkey\"", kind, file);
+                try {
+                    blocks.add(new Block(match.group(1), Base64.getMimeDecoder().decode(match.group(2))));
+                } catch (IllegalArgumentException e) {
+                    throw damaged(kind, file, e);
+                }
+            }
+        }
         Arguments.require(!blocks.isEmpty(), "the %s file %s contains no %s in PEM format", kind, file,
                 label.toLowerCase(Locale.ROOT));
         return blocks;
+    }
+
+    private static CertificateFactory x509() throws CertificateException {
+        return CertificateFactory.getInstance("X.509");
     }
 
     private static IllegalArgumentException damaged(String kind, Path file, Exception cause) {

@@ -101,6 +101,14 @@ class TlsTest extends ServerTestBase {
     }
 
     @Test
+    void aCertificateWithTrustSettingsIsAccepted() throws Exception {
+        Files.copy(certs.resolve("ca.pem"), directory.resolve("ca.pem"));
+        openssl(directory, "x509 -in ca.pem -addtrust serverAuth -trustout -out trusted.pem");
+        assertEquals(Pem.certificates("CA", certs.resolve("ca.pem")),
+                Pem.certificates("CA", directory.resolve("trusted.pem")));
+    }
+
+    @Test
     void unusableFilesAreExplained() throws Exception {
         assertInvalid("holdfast cert", builder(secured.endpoint()).certs(directory)::build);
         issue(directory, "ec -pkeyopt ec_paramgen_curve:P-256");
