@@ -17,10 +17,7 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
                    ${CMAKE_SOURCE_DIR}/scripts/release ${CMAKE_CURRENT_BINARY_DIR}/dist)
   set_tests_properties("package: build the release" PROPERTIES LABELS package FIXTURES_SETUP release TIMEOUT 1500 COST 900)
 
-  holdfast_process_tests(package console_build release_script fetch debian)
-  # The Python SDK needs h11, which Debian installs for its own Python.
-  set(Python3_EXECUTABLE /usr/bin/python3)
-  holdfast_process_tests(package release)
+  holdfast_process_tests(package console_build release_script fetch debian release)
   set(folders PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/sdk PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/tests/kubernetes)
   set_tests_properties("package: release" PROPERTIES ENVIRONMENT_MODIFICATION "${folders}")
   holdfast_process_tests(package migration)

@@ -11,8 +11,8 @@ import tarfile
 import tempfile
 import unittest
 
-from cluster import Cluster, eventually
-from release_files import DIST, released, use_command
+from cluster import Cluster, Running, eventually, free_ports
+from release_files import DIST, install_tarball, reject_malformed_options, released, runpath, use_command
 from released_image import unpack_image
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
@@ -42,7 +42,7 @@ def setUpModule():
 class Lintian(unittest.TestCase):
     def test_it_finds_no_error(self):
         packages = sorted(PACKAGES.glob("*.deb"))
-        self.assertEqual([path.name.split("_")[0] for path in packages], ["holdfast-server", "holdfast-static", "holdfast", "libholdfast-dev"])
+        self.assertEqual([path.name.split("_")[0] for path in packages], ["holdfast-runtime", "holdfast-server", "holdfast-static", "holdfast", "libholdfast-dev"])
         run("lintian", "--allow-root", "--fail-on", "error", *packages)
 
 
@@ -58,6 +58,21 @@ class Contents(unittest.TestCase):
         self.assertIn("The Holdfast authors", text)
         libraries = json.loads((TREE / "console/package.json").read_text())["dependencies"].keys() - {"esbuild"}
         self.assertEqual(set(re.findall(r"^== (\S+) ", text, re.M)), libraries)
+
+    def test_the_runtime_has_the_stripped_libraries_and_their_licence(self):
+        root = unpack("holdfast-runtime")
+        libraries = sorted(root.glob("usr/lib/holdfast/*"))
+        self.assertEqual([library.name for library in libraries], ["libgcc_s.so.1", "libstdc++.so.6"])
+        for library in libraries:
+            self.assertEqual(runpath(library), "")
+            self.assertNotRegex(run("readelf", "--sections", "--wide", library), r"\.symtab|\.debug_info")
+        self.assertRegex((root / "usr/share/doc/holdfast-runtime/copyright").read_text(),
+                         r"(?s)this compiler:\s+[^\n]* \d+\.\d+.*ftp\.gnu\.org.*GCC RUNTIME LIBRARY EXCEPTION")
+
+    def test_the_programs_depend_on_the_runtime_and_search_only_its_directory(self):
+        for name in ("holdfast-server", "holdfast"):
+            self.assertIn("holdfast-runtime (>= ", run("dpkg-deb", "--field", *PACKAGES.glob(f"{name}_*.deb"), "Depends"))
+            self.assertEqual({runpath(program) for program in unpack(name).glob("usr/bin/*")}, {"/usr/lib/holdfast"})
 
     def test_every_user_can_read_the_files(self):
         for package in PACKAGES.glob("*.deb"):
@@ -80,13 +95,14 @@ class StaticCommand(unittest.TestCase):
     def test_it_needs_only_the_c_library(self):
         needed = re.findall(r"\(NEEDED\).*\[(.*)\]", run("readelf", "--dynamic", self.program))
         self.assertEqual({name for name in needed if not name.startswith("ld-linux")}, {"libc.so.6", "libm.so.6"})
+        self.assertEqual(runpath(self.program), "")
         self.assertRegex(run("dpkg-deb", "--field", *PACKAGES.glob("holdfast-static_*.deb"), "Depends"), r"^libc6 [^,]*$")
 
     def test_it_includes_the_licences_of_its_libraries(self):
         text = (self.files / "usr/share/doc/holdfast-static/copyright").read_text()
         self.assertIn("The Holdfast authors", text)
         for package in ("libcapnp-dev", "libssl-dev", "libsqlite3-dev", "libtomlplusplus-dev", "libyaml-dev", "libcli11-dev",
-                        "libnghttp2-dev", "nlohmann-json3-dev"):
+                        "libnghttp2-dev", "libutfcpp-dev", "nlohmann-json3-dev"):
             self.assertIn(f"\n== {package} ", text)
             self.assertIn(pathlib.Path("/usr/share/doc", package, "copyright").read_text(), text)
         self.assertIn("GCC Runtime Library Exception", text)
@@ -113,6 +129,23 @@ class StaticCommand(unittest.TestCase):
             holdfast("snapshot", "show", "/backup")
 
 
+@unittest.skipUnless(os.geteuid() == 0, "only root can change the root directory")
+class Debian13(unittest.TestCase):
+    def test_the_static_command_uses_the_server_of_the_tarball(self):
+        root = WORK / "debian13"
+        install_tarball(root)
+        run("mmdebstrap", "--variant=extract", "--skip=check/empty", "--include=base-files,libc6,libstdc++6", "trixie", root)
+        shutil.copy(unpack("holdfast-static") / "usr/bin/holdfast-static", root / "usr/bin")
+        enter = ["env", "-i", "PATH=/usr/bin", shutil.which("chroot"), "--userspec=12345:0", str(root)]
+        reject_malformed_options(enter, root, "holdfastd", "holdfast", "holdfast-static")
+        client, peer = (f"127.0.0.1:{port}" for port in free_ports(2))
+        member = Running([*enter, "holdfastd", "--data-dir", "/tmp/data", "--listen", client, "--peer-listen", peer], None)
+        self.addCleanup(member.close)
+        eventually(lambda: "event=ready" in member.errors() or member.process.poll() is not None, "the member is ready", 60)
+        self.assertIn("event=ready", member.errors())
+        use_command(enter, "holdfast-static", "--endpoints", client, "--timeout", "60s")
+
+
 @unittest.skipUnless(os.geteuid() == 0, "only root can boot another system")
 class EmptyRoot(unittest.TestCase):
     @classmethod
@@ -127,12 +160,10 @@ class EmptyRoot(unittest.TestCase):
     def boot(self):
         """What the packages depend on is fetched first: the system has no network but loopback."""
         shutil.copytree(PACKAGES, self.root / "packages")
-        shutil.copytree(TREE / "tests/package/user", self.root / "user")
-        run("chmod", "-R", "go+rX", self.root / "user")
         for name in ("hosts", "resolv.conf"):
             shutil.copy(f"/etc/{name}", self.root / "etc")
         nspawn = ("systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--console=pipe", "--directory", self.root)
-        run(*nspawn, "sh", "-ec", "apt-get update; apt-get install -y systemd; apt-get install -y --download-only /packages/*.deb python3 g++ cmake make")
+        run(*nspawn, "sh", "-ec", "apt-get update; apt-get install -y systemd; apt-get install -y --download-only /packages/*.deb python3")
         system = subprocess.Popen([*nspawn, "--private-network", "--boot"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
         self.addCleanup(system.wait, 120)
         self.addCleanup(system.terminate)
@@ -141,9 +172,10 @@ class EmptyRoot(unittest.TestCase):
             children = pathlib.Path(f"/proc/{system.pid}/task/{system.pid}/children").read_text().split()
             return next((pid for pid in children if os.path.exists(f"/proc/{pid}/root/packages") and os.path.exists(f"/proc/{pid}/root/run/systemd/private")), None)
         self.init = eventually(booted, "systemd runs", 60)
+        self.enter = ["nsenter", "--target", self.init, "--mount", "--uts", "--ipc", "--net", "--pid", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin"]
 
     def sh(self, script):
-        return run("nsenter", "--target", self.init, "--mount", "--uts", "--ipc", "--net", "--pid", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-exc", script)
+        return run(*self.enter, "bash", "-exc", script)
 
     def sh_as_user(self, script):
         return self.sh(f"setpriv --reuid=nobody --regid=nogroup --clear-groups bash -exc {shlex.quote(script)}")
@@ -154,6 +186,7 @@ class EmptyRoot(unittest.TestCase):
         self.assertEqual(self.sh("dpkg --verify holdfast-server | grep /etc || grep -z CORS /proc/$(pgrep holdfastd)/environ"),
                          "HOLDFAST_DEFAULT_CORS=none\0")
         self.assertEqual(self.sh("ps -o user= -C holdfastd"), "holdfast\n")
+        self.use_the_runtime()
         listening = [line.split()[1] for line in self.sh("cat /proc/net/tcp*").splitlines() if line.split()[3] == "0A"]
         self.assertEqual(sorted(listening), [f"0100007F:{port:04X}" for port in (2379, 2380)])
         self.sh("holdfast snapshot save /root/backup; systemd-analyze security --offline=true --threshold=20 holdfastd.service")
@@ -161,17 +194,35 @@ class EmptyRoot(unittest.TestCase):
         for page, package in (("man1/holdfast.1.gz", "holdfast"), ("man8/holdfastd.8.gz", "holdfast-server")):
             self.assertIn(f"/usr/share/doc/{package}/docs/", run("man", "-l", self.root / "usr/share/man" / page))
 
-        self.sh("apt-get install -y /packages/lib*.deb python3 g++ cmake make")
+        self.sh("apt-get install -y /packages/lib*.deb python3")
         self.sh("""python3 -c 'import urllib.request; urllib.request.urlopen("http://127.0.0.1:2379/ui/console.js")'""")
         self.take_the_tour()
-        self.assertEqual(self.sh_as_user("(cmake -S /user -B /tmp/built && make -C /tmp/built) >&2; /tmp/built/user"), "deploy\n")
+        self.use_the_library()
         for archive in sorted(TREE.glob("tests/formats/*/killed.tar.xz")):
             self.upgrade_over(archive)
 
-        self.sh("holdfast put kept yes; apt-get purge -y holdfast-server holdfast holdfast-static libholdfast-dev; test ! -e /etc/holdfast.toml; ! pgrep holdfastd")
+        self.sh("holdfast put kept yes; apt-get purge -y holdfast-runtime holdfast-server holdfast holdfast-static libholdfast-dev; test ! -e /etc/holdfast.toml; ! pgrep holdfastd")
         self.assertEqual(self.sh("dpkg -i /packages/holdfast*.deb >&2; systemctl start holdfastd; holdfast get kept"), "yes\n")
         self.keep_the_configuration()
         self.switch_to_the_tarball()
+
+    def use_the_runtime(self):
+        """The programs load the private libraries, and the system's libraries would not be enough."""
+        loaded = re.findall(r"/\S*/lib(?:stdc\+\+|gcc_s)\S*", self.sh("cat /proc/$(pgrep -x holdfastd)/maps"))
+        self.assertEqual(set(loaded), {"/usr/lib/holdfast/libstdc++.so.6", "/usr/lib/holdfast/libgcc_s.so.1"})
+        reject_malformed_options(self.enter, self.root, "holdfastd", "holdfast", "holdfast-static")
+        self.sh("holdfast-bench --help")
+        self.assertRegex(self.sh("mv /usr/lib/holdfast /hidden; holdfastd --version 2>&1 || true; mv /hidden /usr/lib/holdfast"),
+                         "GLIBCXX_.* not found")
+
+    def use_the_library(self):
+        """Debian has no suitable compiler, so this machine's compiler builds with the root's headers and libraries."""
+        run("cmake", "-G", "Ninja", "-S", TREE / "tests/package/user", "-B", self.root / "user", f"-DCMAKE_SYSROOT={self.root}",
+            "-DCMAKE_FIND_ROOT_PATH_MODE_PACKAGE=ONLY", "-DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY", "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY",
+            "-DCMAKE_EXE_LINKER_FLAGS=-Wl,-rpath,/usr/lib/holdfast")
+        run("cmake", "--build", self.root / "user")
+        run("chmod", "-R", "go+rX", self.root / "user")
+        self.assertEqual(self.sh_as_user("/user/user"), "deploy\n")
 
     def keep_the_configuration(self):
         """Neither an upgrade with the unedited file nor an installation with the operator's file changes that file."""
@@ -190,6 +241,7 @@ class EmptyRoot(unittest.TestCase):
         maps = self.sh("cat /proc/$(pgrep -x holdfastd)/maps")
         self.assertIn("/lib/libssl.so", maps)
         self.assertNotIn(" /usr/lib/", maps)
+        reject_malformed_options(self.enter, self.root, "/usr/local/bin/holdfastd", "/usr/local/bin/holdfast")
 
     def take_the_tour(self):
         shown = ""
@@ -226,6 +278,8 @@ class EmptyRoot(unittest.TestCase):
         script = shlex.join(config["Entrypoint"] + config["Cmd"]) + " & holdfast put user $(id -u) >&2; holdfast get user; kill $!; wait $!"
         said = run("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *self.buildah, "run", "--isolation", "chroot", container, "sh", "-c", script)
         self.assertEqual(said, "2379\n")
+        files = pathlib.Path(run(*self.buildah, "mount", container).strip())
+        reject_malformed_options([shutil.which("chroot"), "--userspec=2379:2379", str(files)], files, "/usr/bin/holdfastd", "/usr/bin/holdfast")
 
 
 if __name__ == "__main__":

@@ -17,12 +17,13 @@ class Fetch(unittest.TestCase):
         with Cluster() as cluster, tempfile.TemporaryDirectory(prefix="holdfast-project.") as project:
             shutil.copytree(HERE / "user", project, dirs_exist_ok=True)
             archive, build = shutil.copy(released("holdfast-cpp-*.tar.gz"), project), pathlib.Path(project, "build")
+            clang = shutil.copy(HERE.parents[1] / "scripts/clang++", project)
             subprocess.run(["chmod", "-R", "a+rwX", project], check=True)
             user = (*AS_USER, "env", "-C", project, f"HOME={project}")
             before = os.times()
             # The main build covers GCC and optimization. clang without optimization is much faster.
             subprocess.run([*user, "cmake", "-G", "Ninja", "-S", project, "-B", build, f"-DURL=file://{archive}"],
-                           env={"CXX": "clang++"} | os.environ, check=True)
+                           env={"CXX": clang} | os.environ, check=True)
             subprocess.run([*user, "cmake", "--build", build, "--parallel", str(len(os.sched_getaffinity(0)))], check=True)
             print(f"processor time: {sum(os.times()[2:4]) - sum(before[2:4]):.0f} s")
             self.assertNotRegex((build / "CMakeCache.txt").read_text(), "(?i)sqlite|spdlog|protobuf|nghttp2|cli11|catch2|mimalloc|nlohmann|simdjson|toml|holdfast_console")

@@ -14,9 +14,7 @@ HEAD = """#include <holdfast/async.h>
 #include <holdfast/testing.h>
 
 #include <asio.hpp>
-#ifdef ASIO_HAS_CO_AWAIT
 #include <asio/experimental/awaitable_operators.hpp>
-#endif
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -51,10 +49,9 @@ def main() -> None:
         assert examples, f"{page} has no example"
         for number, (code, output) in enumerate(examples, 1):
             name = f"{page.stem.lower()}_{number}"
-            condition = "defined(ASIO_HAS_CO_AWAIT)" if "co_await" in code else "1"  # not with Clang 14 and libstdc++
-            print(f"#if {condition}\n[[maybe_unused]] auto {name} = []([[maybe_unused]] Client& client) {{ {{\n{code}}}}};\n#endif\n")
+            print(f"[[maybe_unused]] auto {name} = []([[maybe_unused]] Client& client) {{ {{\n{code}}}}};\n")
             if output:
-                checks.append(f'#if {condition}\n  if (!prints({name}, R"({output})")) return 1;\n#endif\n')
+                checks.append(f'  if (!prints({name}, R"({output})")) return 1;\n')
     assert checks, "no example has an expected output"
     print(f"int main() {{\n{''.join(checks)}}}")
 

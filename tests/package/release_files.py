@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import subprocess
 
 from cluster import BIN, Running
@@ -27,6 +28,22 @@ def install_tarball(root: pathlib.Path) -> pathlib.Path:
     for name in ("holdfast", "holdfastd"):
         (root / "usr/bin" / name).symlink_to("/" / top.relative_to(root) / "bin" / name)
     return top
+
+
+def runpath(program: pathlib.Path) -> str:
+    """Returns: the RUNPATH or RPATH of an ELF file, or an empty string."""
+    return ":".join(re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", subprocess.check_output(["readelf", "--dynamic", program], text=True)))
+
+
+def reject_malformed_options(enter: list[str], root: pathlib.Path, *programs: str) -> None:
+    """toml++ reports the error by an exception, which aborts a program that has mismatched C++ run-time libraries."""
+    (root / "malformed.toml").write_text("name = [\n")
+    (root / "malformed.toml").chmod(0o644)
+    for program in programs:
+        words = () if program.endswith("holdfastd") else ("get", "color")
+        done = subprocess.run([*enter, program, "--config", "/malformed.toml", *words], stdin=subprocess.DEVNULL, capture_output=True,
+                              text=True, timeout=600, check=False)
+        assert done.returncode == 2 and "/malformed.toml, line 1: Error while parsing array" in done.stderr, done
 
 
 def use_command(enter: list[str], *holdfast: str) -> None:

@@ -31,13 +31,15 @@ class Script(unittest.TestCase):
 
     def compile_programs(self, body: str = "", *options: str | pathlib.Path) -> None:
         """Compiles stand-ins for the programs, which run `body` and print the version."""
-        (self.tree / "build/debian/bin").mkdir(parents=True)
+        (self.tree / "build/release/bin").mkdir(parents=True)
+        runtime = self.tree / "build/release/lib/holdfast"
+        shutil.copytree(BIN.parent / "lib/holdfast", runtime)
         source = f'#include <stdio.h>\nint main(void) {{ {body} puts("{VERSION}"); }}'
         for name in ("holdfast", "holdfastd"):
-            self.compile_c(source, "-o", f"build/debian/bin/{name}", *options)
+            self.compile_c(source, "-o", f"build/release/bin/{name}", f"-Wl,-rpath,{runtime}", *options)
 
     def compile_c(self, source: str, *options: str | pathlib.Path) -> None:
-        subprocess.run(["/usr/bin/cc", "-xc", "-", "-xnone", *options], input=source, text=True, cwd=self.tree, check=True)
+        subprocess.run(["cc", "-xc", "-", "-xnone", *options], input=source, text=True, cwd=self.tree, check=True)
 
     def release(self, *words: str, status: int = 1, **variables: str) -> str:
         done = subprocess.run([self.tree / "scripts/release", *words], env=os.environ | variables, capture_output=True, text=True,
@@ -55,14 +57,24 @@ class Script(unittest.TestCase):
         self.assertNotIn("deps", output)
 
     def test_a_program_of_another_version_is_rejected(self) -> None:
-        self.write_script("build/debian/bin/holdfast", f"echo holdfast {VERSION}")
-        self.write_script("build/debian/bin/holdfastd", "echo holdfastd 0.1.0")
+        self.write_script("build/release/bin/holdfast", f"echo holdfast {VERSION}")
+        self.write_script("build/release/bin/holdfastd", "echo holdfastd 0.1.0")
         self.assertIn(f'reports "holdfastd 0.1.0", but the source has version {VERSION}', self.release("image"))
 
     def test_it_installs_and_compiles_only_what_the_artifacts_need(self) -> None:
-        self.assertIn("deps --with busybox --with ca-certificates\nbuild --preset debian holdfast holdfastd\n", self.release("image"))
-        self.assertRegex(self.release(), r"deps .*--with maven\b.*\nbuild .*holdfast_sdk .*portable\n")
+        self.assertIn("deps --with busybox --with ca-certificates\nbuild --preset release holdfast holdfastd\n", self.release("image"))
+        self.assertRegex(self.release(), r"deps --with busybox --with ca-certificates\nbuild .*holdfast_sdk .*portable\n")
         self.assertTrue(self.release("chart", status=0).startswith("deps \nbuilding chart\n"))
+
+    def test_a_missing_toolchain_is_reported_before_anything_is_installed(self) -> None:
+        (self.tree / "bin").mkdir()
+        for name in ("bash", "dirname"):
+            (self.tree / "bin" / name).symlink_to(shutil.which(name) or name)
+        (self.tree / "bin/python3").symlink_to("/usr/bin/python3")
+        output = self.release(PATH=str(self.tree / "bin"))
+        for problem in ("npm needs npm", "java needs mvn", "python needs Python 3.15"):
+            self.assertIn(problem, output)
+        self.assertNotIn("deps", output)
 
     def test_a_failed_build_stops_the_release(self) -> None:
         self.write_script("scripts/build", "exit 1")
@@ -78,7 +90,7 @@ class Script(unittest.TestCase):
         self.compile_c("void newer(void) {}", "-shared", "-o", "libz.so.1", "-Wl,-soname,libz.so.1,--version-script,versions")
         self.compile_programs("void newer(void); newer();", "libz.so.1", f"-Wl,--enable-new-dtags,-rpath,{self.tree}")
         for name in ("bin/holdfast-static", "packaging/portable/holdfast"):
-            self.write_script(f"build/debian/{name}", f"echo {VERSION}")
+            self.write_script(f"build/release/{name}", f"echo {VERSION}")
         for artifact in ("debian", "tarball", "image"):
             self.assertRegex(self.release(artifact), r"does not start with Debian's libraries.*\n.*ZLIB_99")
 

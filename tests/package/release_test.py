@@ -8,7 +8,6 @@ import re
 import shutil
 import ssl
 import subprocess
-import sys
 import tempfile
 import textwrap
 import threading
@@ -19,12 +18,13 @@ import zipfile
 from cluster import BIN, Cluster, Running, eventually, free_ports
 from name_server import NameServer
 from programs import CHART, program
-from release_files import AS_USER, DIST, install_tarball, released, use_command
+from release_files import AS_USER, DIST, install_tarball, reject_malformed_options, released, runpath, use_command
 from released_image import TREE, unpack_image
 
 WORK = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-release-test."))
 Word = str | pathlib.Path
 ENTER = 'mount --rbind /dev "$0/dev" && mount --rbind /proc "$0/proc" && exec "$@"'
+RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
 CA_BUNDLES = ("etc/ssl/certs/ca-certificates.crt", "etc/pki/tls/certs/ca-bundle.crt", "etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
               "etc/ssl/ca-bundle.pem", "var/lib/ca-certificates/ca-bundle.pem", "etc/pki/tls/cacert.pem", "etc/ssl/cert.pem")
 
@@ -46,6 +46,28 @@ class Checksums(unittest.TestCase):
         self.assertCountEqual([*checked, "SHA256SUMS"], os.listdir(DIST))
         version = run(BIN / "holdfastd", "--version").split()[-1]
         self.assertEqual([name for name in checked if version not in name], [])
+
+
+class RuntimeLibraries(unittest.TestCase):
+    """The system's libraries may be as new as the compiler's, so these cases check which files are loaded."""
+
+    def assert_programs_load(self, prefix: pathlib.Path) -> None:
+        for name in ("holdfastd", "holdfast", "holdfast-bench"):
+            loaded = dict(re.findall(r"(\S+) => (.*) \(0x", run("ldd", prefix / "bin" / name, LD_LIBRARY_PATH="")))
+            for library in RUNTIME:
+                self.assertEqual(pathlib.Path(loaded[library]), prefix / "lib/holdfast" / library)
+            self.assertNotIn("", runpath(prefix / "bin" / name).split(":"), "an empty entry is the current directory")
+
+    def test_the_build_directory_has_its_own_copies(self) -> None:
+        self.assert_programs_load(BIN.parent)
+
+    def test_an_installation_has_its_own_copies_below_the_prefix(self) -> None:
+        prefix = WORK / ("a long prefix " * 15).strip()
+        for _ in range(2):  # The second installation overwrites the first.
+            run("cmake", "--install", BIN.parent, "--prefix", prefix.name)
+            self.assert_programs_load(prefix)
+            self.assertEqual({runpath(program) for program in prefix.glob("bin/*")}, {str(prefix / "lib/holdfast")})
+        self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", (prefix / "share/doc/holdfast-runtime/copyright").read_text())
 
 
 class Healthy(http.server.BaseHTTPRequestHandler):
@@ -132,6 +154,7 @@ class EmptyRoot(unittest.TestCase):
         self.assertTrue(request("GET", "/ui/console.js"))
 
     def assert_cluster_works(self, ca_bundle: str) -> None:
+        reject_malformed_options(self.inside(), self.root, "holdfastd", "holdfast")
         endpoint, member = self.start_cluster(ca_bundle)
         client = ("--endpoints", endpoint, "--tls=required", "--timeout", "60s")
         use_command(self.inside(), "holdfast", *client)
@@ -148,9 +171,13 @@ class EmptyRoot(unittest.TestCase):
         for package in listed:
             self.assertEqual((licenses / f"{package}.txt").read_bytes(), pathlib.Path("/usr/share/doc", package, "copyright").read_bytes())
         covered = {pathlib.Path(path).name for path in run("dpkg-query", "--listfiles", *listed).splitlines()}
-        self.assertEqual({file.name for file in libraries} - covered, set())
-        self.assertIn("libasio-dev", listed)
-        for name in ("LICENSE", "web-console.txt", "common-licenses/LGPL-2.1"):
+        self.assertEqual({file.name for file in libraries} - covered, set(RUNTIME))
+        for file in libraries:
+            if file.name in RUNTIME:
+                self.assertEqual(file.read_bytes(), (BIN.parent / "lib/holdfast" / file.name).read_bytes())
+        self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", (licenses / "gcc.txt").read_text())
+        self.assertLessEqual({"libasio-dev", "libutfcpp-dev"}, set(listed))
+        for name in ("LICENSE", "web-console.txt", "common-licenses/GPL-3", "common-licenses/LGPL-2.1"):
             self.assertTrue((licenses / name).read_text())
 
     def test_the_tarball_runs_a_cluster_with_the_settings_of_another_distribution(self) -> None:
@@ -158,6 +185,7 @@ class EmptyRoot(unittest.TestCase):
         (self.root / "etc/nsswitch.conf").write_text("hosts: resolve\n")
         self.assert_cluster_works("etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem")
         self.assert_licenses(top / "licenses", list(top.glob("lib/*.so.*")))
+        self.assertEqual({runpath(file) for file in (*top.glob("bin/*"), top / "lib/holdfastd", top / "lib/libhost_lookup.so")}, {""})
 
     def test_the_tarball_runs_without_proc_and_explains_a_copied_launcher(self) -> None:
         top = install_tarball(self.root)
@@ -234,6 +262,7 @@ class EmptyRoot(unittest.TestCase):
         self.assertIn("backup", run(*self.inside("/bin/sh", "-c", "tar cf - -C /tmp backup | tar tf -")))  # as kubectl cp does
         self.assert_licenses(self.root / "usr/share/doc/holdfast/licenses",
                              [*self.root.glob("usr/lib/*/*.so*"), self.root / "usr/bin/busybox"])
+        self.assertEqual({runpath(file) for file in self.root.glob("usr/bin/holdfast*")}, {"/usr/lib/holdfast"})
 
     def test_a_container_tool_loads_the_image_and_runs_its_default_command(self) -> None:
         buildah = ("buildah", "--root", self.dir / "images", "--runroot", self.dir / "running", "--storage-driver", "vfs")
@@ -311,9 +340,10 @@ class Sdks(unittest.TestCase):
         self.assertEqual(license_text, (TREE / "LICENSE").read_bytes())
 
     def test_python(self) -> None:
-        self.run_in_project(sys.executable, "-m", "pip", "--isolated", "install", "--no-index", "--no-deps", "--no-compile",
-                            "--target", ".", self.download("*.whl"))
-        output = self.run_in_project(sys.executable, "-c", textwrap.dedent("""
+        # The python3 in PATH may be a version manager's script, which the user cannot read.
+        python = pathlib.Path(run("python3", "-c", "import sys; print(sys.executable)").strip()).resolve()
+        run(python, "-m", "pip", "install", "--no-compile", "--target", self.project, self.download("*.whl"))
+        output = self.run_in_project(python, "-c", textwrap.dedent("""
             import holdfast
             with holdfast.Client() as client, client.watch("color") as watch:
                 with client.register("web", id="web-1", address="127.0.0.1", port=8081), client.lock("deploy") as lock:

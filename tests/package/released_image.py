@@ -14,15 +14,6 @@ class Image:
     root: pathlib.Path
     config: dict[str, Any]  # Env, Entrypoint, Cmd, User and the other settings
 
-    def command(self, name: str) -> list[str]:
-        """Returns: the words that run a program of the image with the image's libraries, without changing the root directory.
-
-        `holdfast lock` and `holdfast register` can run a child process only in the image's root. See packaging/portable/README.md.
-        """
-        [loader] = self.root.glob("lib*/ld-linux*")
-        [libc] = self.root.glob("usr/lib/*/libc.so.6")
-        return [str(loader), "--inhibit-cache", "--library-path", str(libc.parent), str(self.root / "usr/bin" / name)]
-
 
 def unpack_image(archive: pathlib.Path, root: pathlib.Path) -> Image:
     with tarfile.open(archive) as layout:
