@@ -1,16 +1,16 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(holdfast VERSION 0.8.0 LANGUAGES C CXX) # C: a check in CapnProtoConfig needs it
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are no modules, and scanning would disable the unity build.
 
 include(GNUInstallDirs)
 include(cmake/LibraryDependencies.cmake)
 
 # Inside another project (FetchContent, add_subdirectory) there is holdfast::client, and nothing else.
 if(NOT PROJECT_IS_TOP_LEVEL)
-  set(CMAKE_CXX_STANDARD 20) # The library supports older compilers than the server.
   set(CMAKE_UNITY_BUILD ON)
   include(cmake/Module.cmake)
   foreach(folder base schema tls net client)
@@ -33,6 +33,7 @@ set(HOLDFAST_BUILD_MIB "" CACHE STRING "The memory that the build may use. By de
 
 include(cmake/Dependencies.cmake)
 include(cmake/Compiler.cmake)
+include(cmake/RuntimeLibraries.cmake)
 include(cmake/Module.cmake)
 
 if(NOT HOLDFAST_SERVER)

@@ -15,12 +15,12 @@ namespace {
 
 using Action = Change::Action;
 
-tl::unexpected<Error> too_many(const std::string& things, std::size_t most) {
+std::unexpected<Error> too_many(const std::string& things, std::size_t most) {
   return fail(Errc::kLimitExceeded,
               "there can be at most " + std::to_string(most) + " " + things + "; remove some first");
 }
 
-tl::unexpected<Error> root_stays() {
+std::unexpected<Error> root_stays() {
   return fail(Errc::kWouldLockOut,
               "cannot remove the root user or its root role while authentication is enabled");
 }
@@ -58,11 +58,11 @@ bool has_role(const User& user, std::string_view role) {
   return std::binary_search(user.roles.begin(), user.roles.end(), role);
 }
 
-tl::unexpected<Error> no_user(const std::string& name) {
+std::unexpected<Error> no_user(const std::string& name) {
   return fail(Errc::kUserNotFound, "user " + name + " does not exist; create it with holdfast user add");
 }
 
-tl::unexpected<Error> no_role(const std::string& name) {
+std::unexpected<Error> no_role(const std::string& name) {
   return fail(Errc::kRoleNotFound, "role " + name + " does not exist; create it with holdfast role add");
 }
 

@@ -202,8 +202,8 @@ class AuthTable {
 };
 
 bool has_role(const User& user, std::string_view role);
-tl::unexpected<Error> no_user(const std::string& name);
-tl::unexpected<Error> no_role(const std::string& name);
-tl::unexpected<Error> no_issuer(std::string_view name);
+std::unexpected<Error> no_user(const std::string& name);
+std::unexpected<Error> no_role(const std::string& name);
+std::unexpected<Error> no_issuer(std::string_view name);
 
 }  // namespace holdfast::auth

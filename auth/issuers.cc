@@ -25,7 +25,7 @@ std::vector<IssuerKey> retired_keys(const Issuer& before, const std::vector<Issu
 
 }  // namespace
 
-tl::unexpected<Error> no_issuer(std::string_view name) {
+std::unexpected<Error> no_issuer(std::string_view name) {
   return fail(Errc::kNotGranted,
               "issuer " + std::string(name) + " does not exist; create it with holdfast issuer add");
 }

@@ -1,49 +1,25 @@
 #pragma once
 
-#include <concepts>
-#include <memory>
-#include <utility>
-
-#include "base/check.h"
+#include <functional>
 
 namespace holdfast {
 
+/// A function to call once something has happened. It is move-only, so it can own its captures.
+///
+/// Small captures are stored inline and move with the callback. If the call can replace or relocate the
+/// callback, first move the callback into a local variable.
 template <typename Signature>
-class Callback;
-
-/// A function to call once something has happened. Move-only, so that it may own what it needs
-/// (std::move_only_function comes with C++23).
-template <typename R, typename... Args>
-class Callback<R(Args...)> {
+class Callback : public std::move_only_function<Signature> {
  public:
-  Callback() = default;
-  template <typename F>
-  requires(!std::same_as<std::remove_cvref_t<F>, Callback> && std::invocable<F&, Args...>)
-      Callback(F&& function)
-      // make_unique would instantiate a unique_ptr for every lambda, which slows the build.
-      : call_(new Holder<std::decay_t<F>>(std::forward<F>(function))) {}
+  using std::move_only_function<Signature>::move_only_function;
+  Callback(Callback&&) noexcept = default;
 
-  explicit operator bool() const { return call_ != nullptr; }
-  R operator()(Args... args) {
-    INVARIANT(call_, "an empty callback was called");
-    return call_->run(std::forward<Args>(args)...);
+  /// Unlike the base class, destroys the old captures last. A capture may be the last owner of an object
+  /// whose destructor resets this callback.
+  Callback& operator=(Callback other) noexcept {
+    this->swap(other);
+    return *this;
   }
-
- private:
-  struct Base {
-    virtual ~Base() = default;
-    virtual R run(Args... args) = 0;
-  };
-  template <typename F>
-  struct Holder final : Base {
-    template <typename G>
-    explicit Holder(G&& f) : function(std::forward<G>(f)) {}
-    ~Holder() noexcept override {}  // what KJ's types capture may throw when destroyed; here that is a bug
-    R run(Args... args) override { return function(std::forward<Args>(args)...); }
-    F function;
-  };
-
-  std::unique_ptr<Base> call_;
 };
 
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast {
 

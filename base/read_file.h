@@ -1,8 +1,7 @@
 #pragma once
 
-#include <tl/expected.hpp>
-
 #include <cstddef>
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -11,9 +10,9 @@
 namespace holdfast {
 
 /// Reads to the end of the input. Errors: errno, which is EFBIG if there is more than `max_bytes`.
-tl::expected<std::string, int> read_to_end(int descriptor, std::size_t max_bytes);
-tl::expected<std::string, int> read_file(const std::string& path,
-                                         std::size_t max_bytes = std::size_t{1} << 20U);
+std::expected<std::string, int> read_to_end(int descriptor, std::size_t max_bytes);
+std::expected<std::string, int> read_file(const std::string& path,
+                                          std::size_t max_bytes = std::size_t{1} << 20U);
 
 /// The maximum size of the TOML file that --config names.
 constexpr std::size_t kMaxConfigFileBytes = std::size_t{1} << 20U;

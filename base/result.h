@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 #include "base/ids.h"
@@ -98,16 +98,13 @@ struct Error {
 };
 
 template <typename T>
-class [[nodiscard]] Result : public tl::expected<T, Error> {
- public:
-  using tl::expected<T, Error>::expected;
-};
+using Result = std::expected<T, Error>;
 
 /// Makes the failure that any Result accepts: `return fail(Errc::kNotHolder, "...")`.
-inline tl::unexpected<Error> fail(Errc code, std::string message, Revision revision = {}) {
-  return tl::unexpected<Error>(Error{code, std::move(message), revision});
+inline std::unexpected<Error> fail(Errc code, std::string message, Revision revision = {}) {
+  return std::unexpected<Error>(Error{code, std::move(message), revision});
 }
-inline tl::unexpected<Error> fail(Error error) { return tl::unexpected<Error>(std::move(error)); }
+inline std::unexpected<Error> fail(Error error) { return std::unexpected<Error>(std::move(error)); }
 
 /// True when the request may have taken effect although it was not acknowledged.
 constexpr bool is_unknown(Errc code) { return code == Errc::kUnknown; }

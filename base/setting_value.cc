@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast {
 
@@ -20,10 +21,7 @@ std::optional<Number> parse_signed_number(std::string_view text) {
 
 }  // namespace
 
-std::string_view trimmed_setting(std::string_view value) {
-  if (value.starts_with("\xEF\xBB\xBF")) value.remove_prefix(3);
-  return trimmed(value);
-}
+std::string_view trimmed_setting(std::string_view value) { return trimmed(without_byte_order_mark(value)); }
 
 std::optional<std::int64_t> parse_int_setting(std::string_view text) {
   return parse_signed_number<std::int64_t>(text);

@@ -9,6 +9,8 @@
 #include <limits>
 #include <utility>
 
+#include "base/unicode.h"
+
 namespace holdfast {
 
 namespace {
@@ -47,32 +49,6 @@ std::size_t edit_distance(std::string_view typed, std::string_view name) {
 }
 
 }  // namespace
-
-std::size_t character_length(std::string_view bytes) {
-  const auto at = [&bytes](std::size_t index) { return static_cast<unsigned char>(bytes[index]); };
-  const unsigned char first = at(0);
-  if (first < 0x80) return 1;
-  const std::size_t length = first < 0xC2 ? 0 : first < 0xE0 ? 2 : first < 0xF0 ? 3 : first < 0xF5 ? 4 : 0;
-  if (length == 0 || bytes.size() < length) return 0;
-  for (std::size_t index = 1; index < length; ++index) {
-    if ((at(index) & 0xC0) != 0x80) return 0;
-  }
-  const unsigned char second = at(1);
-  if (first == 0xE0 && second < 0xA0) return 0;
-  if (first == 0xED && second > 0x9F) return 0;
-  if (first == 0xF0 && second < 0x90) return 0;
-  if (first == 0xF4 && second > 0x8F) return 0;
-  return length;
-}
-
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t length = character_length(bytes);
-    if (length == 0) return false;
-    bytes.remove_prefix(length);
-  }
-  return true;
-}
 
 std::string abbreviated(std::string_view text, std::size_t max_bytes) {
   if (text.size() <= max_bytes) return std::string(text);

@@ -12,11 +12,6 @@
 /// Texts and the digits of bytes.
 namespace holdfast {
 
-/// How many bytes the UTF-8 character at the front takes; 0: it is none. No overlong forms, no surrogates.
-/// Requires: there is a byte.
-std::size_t character_length(std::string_view bytes);
-bool is_utf8(std::string_view bytes);
-
 /// For quoting input in a message: at most `max_bytes` of `text`, followed by "..." if there is more. Never
 /// splits a UTF-8 character.
 std::string abbreviated(std::string_view text, std::size_t max_bytes = 128);

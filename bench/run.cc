@@ -52,10 +52,10 @@ Result<Summary> run(const Load& load, Recorder::OnProgress on_progress) {
   Recorder recorder(std::move(on_progress));
   try {
     if (load.library) {
-      if (auto done = run_library(load, recorder); !done) return tl::unexpected(done.error());
+      if (auto done = run_library(load, recorder); !done) return std::unexpected(done.error());
     } else {
       const auto logged_in = with_token(load);
-      if (!logged_in) return tl::unexpected(logged_in.error());
+      if (!logged_in) return std::unexpected(logged_in.error());
       run_raw(*logged_in, recorder);
     }
     return std::move(recorder.summary());

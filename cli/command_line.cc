@@ -62,7 +62,8 @@ CLI::Option* find_option(CLI::App& app, const toml::key& key, const std::string&
 void read_options_file(CLI::App& app, const std::string& option, const std::string& path) {
   const auto refuse = [&](const std::string& why) { throw CLI::ValidationError(option, path + why); };
   const auto content =
-      read_bytes(path, {kMaxConfigFileBytes, "the limit for a configuration file; check the path"});
+      read_bytes(path, {kMaxConfigFileBytes, "the limit for a configuration file; check the path"})
+          .and_then(normalize_text);
   if (!content) refuse(" " + content.error().message);
   if (const auto checked = check_toml_nesting(*content); !checked) refuse(" " + checked.error().message);
   toml::table table;

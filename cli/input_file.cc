@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
@@ -12,64 +11,13 @@
 
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/output.h"
 #include "cli/quoted_text.h"
 
 namespace holdfast::cli {
 
-void append_utf8(std::string& text, std::uint32_t code) {
-  const auto add = [&text](std::uint32_t byte) { text += static_cast<char>(byte); };
-  if (code < 0x80) {
-    add(code);
-  } else if (code < 0x800) {
-    add(0xC0 | code >> 6U);
-    add(0x80 | (code & 0x3F));
-  } else if (code < 0x10000) {
-    add(0xE0 | code >> 12U);
-    add(0x80 | (code >> 6U & 0x3F));
-    add(0x80 | (code & 0x3F));
-  } else {
-    add(0xF0 | code >> 18U);
-    add(0x80 | (code >> 12U & 0x3F));
-    add(0x80 | (code >> 6U & 0x3F));
-    add(0x80 | (code & 0x3F));
-  }
-}
-
 namespace {
-
-/// As Windows saves "Unicode". Returns: nullopt if it is not that.
-std::optional<std::string> from_utf16(std::string_view bytes, bool is_big_endian) {
-  std::string text;
-  text.reserve(bytes.size() / 2 * 3);
-  std::uint32_t high = 0;  // the first half of a pair
-  for (std::size_t at = 0; at + 1 < bytes.size(); at += 2) {
-    const auto first = static_cast<unsigned char>(bytes[at]);
-    const auto second = static_cast<unsigned char>(bytes[at + 1]);
-    const std::uint32_t unit = is_big_endian ? first << 8U | second : second << 8U | first;
-    const bool is_low = unit >= 0xDC00 && unit < 0xE000;
-    if (is_low != (high != 0)) return std::nullopt;
-    if (is_low) {
-      append_utf8(text, 0x10000 + ((high - 0xD800) << 10U) + (unit - 0xDC00));
-      high = 0;
-    } else if (unit >= 0xD800 && unit < 0xDC00) {
-      high = unit;
-    } else {
-      append_utf8(text, unit);
-    }
-  }
-  return high == 0 && bytes.size() % 2 == 0 ? std::optional(std::move(text)) : std::nullopt;
-}
-
-std::string with_plain_line_ends(std::string text) {
-  std::size_t kept = std::min(text.find('\r'), text.size());
-  for (std::size_t at = kept; at < text.size(); ++at) {
-    const bool is_pair = text[at] == '\r' && at + 1 < text.size() && text[at + 1] == '\n';
-    if (!is_pair) text[kept++] = text[at] == '\r' ? '\n' : text[at];
-  }
-  text.resize(kept);
-  return text;
-}
 
 /// Requires: it is not UTF-8.
 std::size_t first_wrong_line(std::string_view bytes) {
@@ -84,26 +32,23 @@ std::size_t first_wrong_line(std::string_view bytes) {
 constexpr std::size_t kUnicodeEscapeLength = 6;
 
 /// Parses "\uXXXX" at the start of `text`.
-std::optional<std::uint32_t> utf16_unit(std::string_view text) {
+std::optional<char16_t> utf16_unit(std::string_view text) {
   if (text.size() < kUnicodeEscapeLength || !text.starts_with("\\u")) return std::nullopt;
-  std::uint32_t unit = 0;
+  std::uint16_t unit = 0;
   const char* const end = text.data() + kUnicodeEscapeLength;
-  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? std::optional(unit) : std::nullopt;
+  if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
+  return unit;
 }
 
 }  // namespace
 
 std::size_t append_unicode_escape(std::string& text, std::string_view input) {
-  const std::optional<std::uint32_t> code = utf16_unit(input);
-  if (!code) return 0;
-  if (*code < 0xD800 || *code >= 0xE000) {
-    append_utf8(text, *code);
-    return kUnicodeEscapeLength;
-  }
-  const std::uint32_t low = utf16_unit(input.substr(kUnicodeEscapeLength)).value_or(0);
-  if (*code >= 0xDC00 || low < 0xDC00 || low >= 0xE000) return 0;
-  append_utf8(text, 0x10000 + ((*code - 0xD800) << 10U) + (low - 0xDC00));
-  return 2 * kUnicodeEscapeLength;
+  const std::optional<char16_t> first = utf16_unit(input);
+  if (!first) return 0;
+  const bool starts_pair = *first >= 0xD800 && *first < 0xDC00;
+  std::u16string units(1, *first);
+  if (starts_pair) units += utf16_unit(input.substr(kUnicodeEscapeLength)).value_or(0);
+  return append_utf16(text, units) ? units.size() * kUnicodeEscapeLength : 0;
 }
 
 std::string too_large(const InputLimit& limit) {
@@ -118,15 +63,10 @@ client::Result<std::string> read_bytes(const std::string& path, const InputLimit
 }
 
 client::Result<std::string> normalize_text(std::string bytes) {
-  if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) {
-    auto text = from_utf16(std::string_view(bytes).substr(2), bytes[0] == '\xFE');
-    if (!text)
-      return invalid("starts with a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8");
-    return with_plain_line_ends(*std::move(text));
-  }
-  if (bytes.starts_with("\xEF\xBB\xBF")) bytes.erase(0, 3);
-  if (bytes.find('\0') != std::string_view::npos) return invalid("is not text; save it as UTF-8");
-  return with_plain_line_ends(std::move(bytes));
+  auto text = decode_text_file(std::move(bytes));
+  if (!text) return invalid(std::move(text.error().message));
+  if (text->contains('\0')) return invalid("is not text; save it as UTF-8");
+  return *std::move(text);
 }
 
 client::Result<void> check_utf8(std::string_view text) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,9 +39,6 @@ client::Result<void> check_utf8(std::string_view text);
 
 /// read_bytes() and decode_text(). Errors: with the path.
 client::Result<std::string> read_text(const std::string& path, const InputLimit& limit);
-
-/// Appends the UTF-8 encoding of a Unicode code point.
-void append_utf8(std::string& text, std::uint32_t code);
 
 /// Appends the character of the escape \uXXXX, or of a surrogate pair of such escapes, at the start of
 /// `input`. Returns: the length of the escape, or 0 if the escape is invalid.

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/arguments.h"
 #include "cli/can_stop_command.h"
 #include "cli/command.h"
@@ -145,7 +146,7 @@ struct ResizeArguments {
 int resize(Context& context, const ResizeArguments& arguments) {
   bool is_unchanged = false;
   if (!arguments.current_size_file.empty()) {
-    const auto text = read_file(arguments.current_size_file, limits::kKiB);
+    const auto text = decode_text_file(read_file(arguments.current_size_file, limits::kKiB).value_or(""));
     is_unchanged = text && trimmed(*text) == std::to_string(arguments.size);
   }
   if (is_unchanged) context.options.timeout = std::min(context.options.timeout, kOptionalResizeTimeout);

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <cstdlib>
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast::cli {
 

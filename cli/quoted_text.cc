@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/input_file.h"
 
 namespace holdfast::cli {
@@ -33,17 +34,8 @@ bool is_in(const CodeRange (&ranges)[count], std::uint32_t code) {
                      [code](const CodeRange& range) { return range.first <= code && code <= range.last; });
 }
 
-/// Requires: one whole character.
-std::uint32_t code_of(std::string_view character) {
-  const auto first = static_cast<unsigned char>(character[0]);
-  if (character.size() == 1) return first;
-  std::uint32_t code = first & (0xFFU >> (character.size() + 1));
-  for (const char byte : character.substr(1)) code = code << 6 | (static_cast<unsigned char>(byte) & 0x3FU);
-  return code;
-}
-
 bool is_shown(std::string_view character) {
-  const std::uint32_t code = code_of(character);
+  const std::uint32_t code = first_code_point(character);
   return code >= 0x20 && !is_in(kNotShown, code);
 }
 
@@ -195,7 +187,7 @@ std::size_t columns(std::string_view text) {
   std::size_t count = 0;
   while (!text.empty()) {
     const std::string_view character = text.substr(0, std::max<std::size_t>(character_length(text), 1));
-    const std::uint32_t code = code_of(character);
+    const std::uint32_t code = first_code_point(character);
     count += is_in(kWithoutWidth, code) ? 0 : is_in(kWide, code) ? 2 : 1;
     text.remove_prefix(character.size());
   }

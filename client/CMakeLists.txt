@@ -1,5 +1,5 @@
 # "holdfast/client.h" is what users include; everything else here is the library's own.
-holdfast_module(client PRECOMPILED network LINK holdfast_base holdfast_schema holdfast_net)
+holdfast_module(client PRECOMPILED network LINK holdfast_base holdfast_schema holdfast_net tl::expected)
 # tests/client has a clock of its own in its place.
 set_source_files_properties(boot_clock.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(holdfast_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
@@ -10,7 +10,7 @@ target_include_directories(holdfast_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/in
 add_library(holdfast_sdk STATIC $<TARGET_OBJECTS:holdfast_base> $<TARGET_OBJECTS:holdfast_schema>
                                 $<TARGET_OBJECTS:holdfast_tls> $<TARGET_OBJECTS:holdfast_net> $<TARGET_OBJECTS:holdfast_client>)
 set_target_properties(holdfast_sdk PROPERTIES OUTPUT_NAME holdfast EXPORT_NAME client LINKER_LANGUAGE CXX)
-target_compile_features(holdfast_sdk INTERFACE cxx_std_20)
+target_compile_features(holdfast_sdk INTERFACE cxx_std_23)
 target_include_directories(holdfast_sdk INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>
                                                   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_link_libraries(holdfast_sdk INTERFACE CapnProto::capnp-rpc OpenSSL::SSL tl::expected Threads::Threads)

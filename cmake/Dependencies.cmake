@@ -5,9 +5,6 @@ holdfast_find_package(nlohmann_json CONFIG)
 holdfast_find_package(CLI11 CONFIG)
 holdfast_find_package(tomlplusplus CONFIG)
 holdfast_find_package(SQLite3)
-if(SQLite3_FOUND AND NOT TARGET SQLite3::SQLite3) # Older versions of CMake have only the deprecated name.
-  add_library(SQLite3::SQLite3 ALIAS SQLite::SQLite3)
-endif()
 holdfast_find_package(PkgConfig)
 # Installed programs must find the libraries of another prefix too.
 if(CMAKE_PREFIX_PATH OR DEFINED ENV{CMAKE_PREFIX_PATH})

@@ -7,6 +7,9 @@ if(CapnProto_FOUND AND CapnProto_VERSION VERSION_LESS 1)
   target_include_directories(CapnProto::kj SYSTEM BEFORE INTERFACE ${CMAKE_CURRENT_LIST_DIR}/capnp_0)
 endif()
 holdfast_find_package(tl-expected CONFIG)
+# The name of utfcpp's CMake target differs between its versions, but the header is the same.
+find_path(HOLDFAST_UTF8_INCLUDE utf8/checked.h PATH_SUFFIXES utf8cpp)
+holdfast_require(utf8cpp "${HOLDFAST_UTF8_INCLUDE}" "")
 find_package(OpenSSL QUIET)
 holdfast_require(OpenSSL "${OpenSSL_FOUND}" "${OPENSSL_VERSION}")
 
@@ -45,3 +48,6 @@ target_include_directories(holdfast_asio SYSTEM INTERFACE ${HOLDFAST_ASIO_INCLUD
 target_compile_definitions(holdfast_asio INTERFACE ASIO_STANDALONE ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED
                                                    ASIO_DISABLE_STD_ALIGNED_ALLOC)
 target_link_libraries(holdfast_asio INTERFACE Threads::Threads)
+
+add_library(holdfast_utf8 INTERFACE)
+target_include_directories(holdfast_utf8 SYSTEM INTERFACE ${HOLDFAST_UTF8_INCLUDE})

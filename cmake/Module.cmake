@@ -68,7 +68,7 @@ endif()
 target_compile_options(holdfast_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow
                                                    -Woverloaded-virtual -Wimplicit-fallthrough)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC 12 takes the empty side of an optional or expected for a value that is read (false, at -O2 and above).
+  # GCC wrongly reports that moving a std::expected reads its inactive member.
   # It also reports that KJ deletes its static array disposer, on a path that cannot be reached.
   target_compile_options(holdfast_warnings INTERFACE -Wno-maybe-uninitialized -Wno-free-nonheap-object)
   if(CMAKE_UNITY_BUILD)

@@ -12,7 +12,7 @@ namespace holdfast::config {
 
 namespace {
 
-tl::unexpected<Error> mismatch(std::string_view key, Revision expected, Revision present) {
+std::unexpected<Error> mismatch(std::string_view key, Revision expected, Revision present) {
   const std::string name = "key \"" + std::string(key) + "\" ";
   const std::string found =
       present ? "is at revision " + std::to_string(present.value()) : std::string("does not exist");

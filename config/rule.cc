@@ -7,6 +7,7 @@
 
 #include "base/setting_value.h"
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast::config {
 
@@ -71,7 +72,7 @@ class JsonChecker {
     if (value.size() > Rule::kMaxJsonBytes)
       return "is larger than " + size_text(Rule::kMaxJsonBytes) + ", which is the limit for the type json";
     // The parser skips a byte order mark and stops at a null byte. The parsers of other languages do not.
-    if (value.starts_with("\xEF\xBB\xBF")) return "starts with a byte order mark, which is not valid JSON";
+    if (starts_with_byte_order_mark(value)) return "starts with a byte order mark, which is not valid JSON";
     if (value.find('\0') != std::string_view::npos) return "contains null bytes; save the JSON as UTF-8";
     if (nlohmann::json::sax_parse(value, this)) return std::nullopt;
     if (depth_ > Rule::kMaxJsonDepth)
@@ -96,7 +97,7 @@ std::optional<std::string> find_enum_violation(const Rule& rule, std::string_vie
   return "is not one of the allowed values";
 }
 
-tl::unexpected<Error> invalid_rule(std::string problem) {
+std::unexpected<Error> invalid_rule(std::string problem) {
   return fail(Errc::kInvalidArgument, std::move(problem));
 }
 

@@ -16,7 +16,7 @@ bool ends_after(const KeyRange& a, const KeyRange& b) {
 
 std::string key_in_quotes(std::string_view key) { return "key \"" + abbreviated(key) + "\""; }
 
-tl::unexpected<Error> too_many_rules(const std::string& limit) {
+std::unexpected<Error> too_many_rules(const std::string& limit) {
   return fail(Errc::kLimitExceeded, "the rules would exceed the cluster's limit of " + limit +
                                         "; remove unused rules, or use one rule for a prefix");
 }
@@ -129,7 +129,7 @@ const RuleTable::Entry* RuleTable::find_protection(std::string_view key) const {
   return nullptr;
 }
 
-tl::unexpected<Error> RuleTable::violation(const std::string& action, const Entry& entry) {
+std::unexpected<Error> RuleTable::violation(const std::string& action, const Entry& entry) {
   constexpr std::size_t kMaxRuleTextBytes = 512;
   return fail(Error{Errc::kInvalidArgument,
                     action + "; the rule for " + text_of_keys(*entry.scope) + " is " +

@@ -72,7 +72,7 @@ class RuleTable {
   std::vector<Entry> entries() const;
   /// Links entries that are in order of scope, and checks the limits.
   static Result<void> link(std::vector<Entry>& entries);
-  static tl::unexpected<Error> violation(const std::string& action, const Entry& entry);
+  static std::unexpected<Error> violation(const std::string& action, const Entry& entry);
 
   /// The number of entries whose scopes start at or before the key.
   std::size_t count_through(std::string_view key) const;

@@ -13,7 +13,7 @@ endforeach()
 # A program with its own asio needs the installed archive, in which the library's asio is renamed.
 add_executable(coroutine_service coroutine_service/main.cc)
 target_include_directories(coroutine_service SYSTEM PRIVATE ${HOLDFAST_ASIO_INCLUDE})
-target_compile_definitions(coroutine_service PRIVATE ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE) # not detected with Clang 14
-# Clang 14 cannot compile coroutines with the sanitizer for function types.
-target_compile_options(coroutine_service PRIVATE ${HOLDFAST_UNOPTIMIZED} $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>)
+# Debian 12's asio does not detect clang's coroutines.
+target_compile_definitions(coroutine_service PRIVATE ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)
+target_compile_options(coroutine_service PRIVATE ${HOLDFAST_UNOPTIMIZED})
 target_link_libraries(coroutine_service PRIVATE holdfast::client holdfast_warnings)

@@ -245,7 +245,7 @@ Result<void> LockTable::release(std::string_view name, Token token, const Moment
   }
   const Holder* const holder = find_holder(name, token);
   if (holder == nullptr) {
-    Error error = not_holder(name, token).value();
+    Error error = not_holder(name, token).error();
     if (past_.was_released(std::string(name), token)) error.reason = Reason::kAlreadyReleased;
     return fail(std::move(error));
   }

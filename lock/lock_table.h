@@ -196,7 +196,7 @@ class LockTable {
   const Holder& update_holder(const std::string& lock, Token token,
                               const std::function<void(Holder&)>& change);
   Result<void> check_leader(std::string_view lock, Token token) const;
-  tl::unexpected<Error> not_holder(std::string_view lock, Token token) const;
+  std::unexpected<Error> not_holder(std::string_view lock, Token token) const;
   static Change change_of(ChangeType type, const std::string& lock, const Holder& holder,
                           const Moment& moment);
 

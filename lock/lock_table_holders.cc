@@ -206,7 +206,7 @@ Result<void> LockTable::check_leader(std::string_view lock, Token token) const {
                                           "\" holds it as a lock, not as a candidate");
 }
 
-tl::unexpected<Error> LockTable::not_holder(std::string_view name, Token token) const {
+std::unexpected<Error> LockTable::not_holder(std::string_view name, Token token) const {
   const Lock* const lock = find(name);
   std::string present = "the lock has no holder";
   if (lock != nullptr && !lock->holders.empty()) {

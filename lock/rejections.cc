@@ -7,7 +7,7 @@
 
 namespace holdfast::lock {
 
-tl::unexpected<Error> busy(const std::string& name, const Lock& lock) {
+std::unexpected<Error> busy(const std::string& name, const Lock& lock) {
   std::string why;
   if (!lock.holders.empty()) {
     const Holder& holder = lock.holders.begin()->second;
@@ -26,7 +26,7 @@ tl::unexpected<Error> busy(const std::string& name, const Lock& lock) {
   return fail(Errc::kLockHeld, "lock \"" + name + "\" " + why);
 }
 
-tl::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, std::uint32_t asked) {
+std::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, std::uint32_t asked) {
   const auto text = [](std::uint32_t permits) {
     return permits == 0 ? std::string("no permits") : std::to_string(permits) + " permits";
   };
@@ -36,20 +36,20 @@ tl::unexpected<Error> other_permits(const std::string& name, std::uint32_t has, 
                                           ", or wait until the lock has no holders or waiters");
 }
 
-tl::unexpected<Error> other_terms(const Acquire& acquire) {
+std::unexpected<Error> other_terms(const Acquire& acquire) {
   return fail(Errc::kInvalidArgument,
               "the lease already holds or is waiting for lock \"" + acquire.lock +
                   "\", or a lock requested with it, with a different mode, options or set of locks; release "
                   "or cancel that request first, or use another lease");
 }
 
-tl::unexpected<Error> other_owner(const Acquire& acquire, const std::string& owner) {
+std::unexpected<Error> other_owner(const Acquire& acquire, const std::string& owner) {
   return fail(Errc::kInvalidArgument, "the lease already holds or is waiting for lock \"" + acquire.lock +
                                           "\" as owner \"" + owner + "\", so owner \"" + acquire.owner +
                                           "\" cannot use it; grant a separate lease for each acquire");
 }
 
-tl::unexpected<Error> finished(const Acquire& acquire, bool is_paused) {
+std::unexpected<Error> finished(const Acquire& acquire, bool is_paused) {
   if (!acquire.queue)
     return fail(Errc::kLockHeld, "lock \"" + acquire.lock + "\" was busy, or this request has already ended");
   // A new lease would leave the client in doubt about its run, which is known to be unused.
@@ -61,12 +61,12 @@ tl::unexpected<Error> finished(const Acquire& acquire, bool is_paused) {
                                         "\" has ended; request the lock again with a new lease");
 }
 
-tl::unexpected<Error> outdated(const Acquire& acquire) {
+std::unexpected<Error> outdated(const Acquire& acquire) {
   return fail(Errc::kCancelled, "attempt " + std::to_string(acquire.attempt) + " to acquire lock \"" +
                                     acquire.lock + "\" was replaced by a newer attempt with the same lease");
 }
 
-tl::unexpected<Error> paused(const std::string& name, milliseconds left) {
+std::unexpected<Error> paused(const std::string& name, milliseconds left) {
   return fail({Errc::kUnavailable,
                "lock \"" + name + "\" cannot be granted yet: " + describe_pause(left) +
                    "; try again, or wait for the lock",
@@ -74,7 +74,7 @@ tl::unexpected<Error> paused(const std::string& name, milliseconds left) {
                Reason::kLocksPaused});
 }
 
-tl::unexpected<Error> timed_out_in_pause(const std::string& name) {
+std::unexpected<Error> timed_out_in_pause(const std::string& name) {
   return fail({Errc::kWaitTimedOut,
                "timed out waiting for lock \"" + name +
                    "\", which may be free: after a restore, the cluster grants no locks for a while; "

@@ -58,7 +58,7 @@ void BufferBudget::evict_largest() {
   const std::size_t target_bytes = limit_bytes_ - limit_bytes_ / 8;
   // Many small stalled accounts would otherwise rank below every healthy client with a large message.
   if (evicts_all_stalled || stalled_bytes >= used_bytes_ - target_bytes)
-    std::stable_partition(candidates.begin(), candidates.end(), std::mem_fn(&Candidate::is_stalled));
+    std::ranges::stable_partition(candidates, &Candidate::is_stalled);
   for (const Candidate& candidate : candidates) {
     const bool evicts_entirely = evicts_all_stalled && candidate.is_stalled;
     if (used_bytes_ <= target_bytes && !evicts_entirely) continue;

@@ -222,7 +222,7 @@ void fill(schema::RaftMessage::Builder out, const raft::InstallReply& reply) {
   body.setRefused(reply.refused);
 }
 
-tl::unexpected<Error> bad(std::string what) {
+std::unexpected<Error> bad(std::string what) {
   return fail(Errc::kInvalidArgument, "cannot decode a peer's frame: " + std::move(what));
 }
 

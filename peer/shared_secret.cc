@@ -11,13 +11,13 @@ constexpr std::size_t kNonceBytes = 32;
 constexpr char kDialling = 'd';
 constexpr char kAccepting = 'a';
 
-tl::unexpected<Error> no_secret() {
+std::unexpected<Error> no_secret() {
   return fail(Errc::kPermissionDenied,
               "one of the two members has no shared secret; use the same --peer-secret-file on every member, "
               "with --peer-secret optional until all members have it");
 }
 
-tl::unexpected<Error> other_secret() {
+std::unexpected<Error> other_secret() {
   return fail(Errc::kPermissionDenied,
               "the two members have different secrets; use the same --peer-secret-file on every member, "
               "and --peer-extra-secret-file to rotate the secret");

@@ -10,7 +10,7 @@ namespace holdfast::rpc {
 
 Pending::Pending(Call& call) : call_(&call) { call.pending_ = this; }
 
-// GCC 14 reports the address of a temporary, although the next move or the destructor replaces that address.
+// GCC reports the address of a temporary, although the next move or the destructor replaces that address.
 #pragma GCC diagnostic push
 #ifndef __clang__
 #pragma GCC diagnostic ignored "-Wdangling-pointer"

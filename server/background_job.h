@@ -19,7 +19,7 @@ class BackgroundJob {
 
   /// `done` runs later on the loop, with the result of `work`, or with `no_thread` if no thread can start.
   template <typename T, typename Work>
-  void run(Work work, tl::unexpected<Error> no_thread, Callback<void(Result<T>)> done) {
+  void run(Work work, std::unexpected<Error> no_thread, Callback<void(Result<T>)> done) {
     // The callback stays on the loop. The thread only writes the outcome.
     auto outcome = std::make_unique<Result<T>>(std::move(no_thread));
     Result<T>& written = *outcome;

@@ -20,7 +20,7 @@ constexpr std::size_t kSaltBytes = 16;
 constexpr std::size_t kHashBytes = 32;
 constexpr std::size_t kTokenLetters = 32;  // of four bits each
 
-tl::unexpected<Error> cannot_hash() {
+std::unexpected<Error> cannot_hash() {
   return fail(Errc::kOverloaded,
               "this member does not have enough memory to check a password; try again later");
 }

@@ -58,7 +58,7 @@ constexpr milliseconds kJoinReportInterval{10'000};
 // Probes and scrapers: at the address of their own, at a time.
 constexpr std::size_t kPageReaders = 64;
 
-tl::unexpected<Error> blame(const std::string& option, const Error& error) {
+std::unexpected<Error> blame(const std::string& option, const Error& error) {
   return fail(error.code, option + ": " + error.message);
 }
 

@@ -180,7 +180,7 @@ Result<Command> decode(const Blob& bytes) {
 Result<void> validate(const Operation& operation) {
   const auto check = []<typename T>(const T& of) -> Result<void> {
     if constexpr (Explained<T>) {
-      if (!of.reason.empty()) return all_of(OperationTraits<T>::validate(of), check_reason(of.reason));
+      if (!of.reason.empty()) return first_error(OperationTraits<T>::validate(of), check_reason(of.reason));
     }
     return OperationTraits<T>::validate(of);
   };

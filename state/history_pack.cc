@@ -176,7 +176,7 @@ unsigned place_of(HistoryChanges changes, const config::PastChange& wanted) {
   return changes.size();
 }
 
-tl::unexpected<Error> replaces_later_change() {
+std::unexpected<Error> replaces_later_change() {
   return fail(Errc::kCorrupt, "a change in the history replaced one that comes after it");
 }
 

@@ -569,7 +569,7 @@ Result<void> Machine::Impl::finish_loading(const ValueReader& read_value) {
   catalog_editor().finish_loading();
   registry_changes.clear();
   registry.take_former();
-  return all_of(rules.rebuild(), measure_quotas(*this));
+  return first_error(rules.rebuild(), measure_quotas(*this));
 }
 
 }  // namespace holdfast::state

@@ -135,33 +135,33 @@ bool is_registered_under(const Tables& tables, LeaseId lease, const std::string&
   return instances != nullptr && instances->contains(registry::InstanceKey(service, id));
 }
 
-tl::unexpected<Error> no_lease(LeaseId lease) {
+std::unexpected<Error> no_lease(LeaseId lease) {
   return fail(Errc::kLeaseNotFound,
               "lease " + text_of(lease) + " has expired, was revoked or never existed; grant a new one");
 }
 
-tl::unexpected<Error> session_expired(LeaseId session) {
-  Error error = no_lease(session).value();
+std::unexpected<Error> session_expired(LeaseId session) {
+  Error error = no_lease(session).error();
   error.reason = Reason::kSessionExpired;
   return fail(std::move(error));
 }
 
-tl::unexpected<Error> unlocked_lease() {
+std::unexpected<Error> unlocked_lease() {
   return fail(Errc::kLeaseNotFound,
               "an operator has unlocked this lease, so it cannot be renewed; use a new lease");
 }
 
-tl::unexpected<Error> outdated_request(LeaseId lease, std::uint64_t sequence) {
+std::unexpected<Error> outdated_request(LeaseId lease, std::uint64_t sequence) {
   return fail(Errc::kCancelled, "request " + std::to_string(sequence) + " of lease " + text_of(lease) +
                                     " arrived after a request with a higher sequence number");
 }
 
-tl::unexpected<Error> lease_exists(LeaseId lease) {
+std::unexpected<Error> lease_exists(LeaseId lease) {
   return fail(Errc::kLeaseExists, "lease " + text_of(lease) +
                                       " already exists; choose another ID, or let the cluster assign one");
 }
 
-tl::unexpected<Error> no_session(LeaseId lease) {
+std::unexpected<Error> no_session(LeaseId lease) {
   return fail(Errc::kInvalidArgument, "lease " + text_of(lease) +
                                           " cannot be a session: the client chose its ID, which could be "
                                           "reused; grant a lease without choosing an ID");

@@ -163,16 +163,16 @@ bool is_registered_under(const Tables& tables, LeaseId lease, const std::string&
                          const std::string& id);
 
 /// The refusal of what needs a live lease.
-tl::unexpected<Error> no_lease(LeaseId lease);
+std::unexpected<Error> no_lease(LeaseId lease);
 /// The same as no_lease(), with Reason::kSessionExpired. This error is never a stored outcome.
-tl::unexpected<Error> session_expired(LeaseId session);
+std::unexpected<Error> session_expired(LeaseId session);
 /// The rejection of a new claim under a lease that cannot be renewed.
-tl::unexpected<Error> unlocked_lease();
+std::unexpected<Error> unlocked_lease();
 /// The rejection of a request whose sequence number is lease::Order::kOutdated.
-tl::unexpected<Error> outdated_request(LeaseId lease, std::uint64_t sequence);
+std::unexpected<Error> outdated_request(LeaseId lease, std::uint64_t sequence);
 /// The refusal of an id that is taken.
-tl::unexpected<Error> lease_exists(LeaseId lease);
+std::unexpected<Error> lease_exists(LeaseId lease);
 /// The refusal of a lease whose id was chosen.
-tl::unexpected<Error> no_session(LeaseId lease);
+std::unexpected<Error> no_session(LeaseId lease);
 
 }  // namespace holdfast::state

@@ -76,7 +76,7 @@ Result<Key> key_in(const std::string& text) {
   return refused("the private key cannot be read");
 }
 
-tl::unexpected<Error> refused(const std::string& what) {
+std::unexpected<Error> refused(const std::string& what) {
   const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
   return fail(Errc::kInvalidArgument, reason ? what + ": " + reason : what);

@@ -44,6 +44,6 @@ Result<std::vector<RevocationList>> revocation_lists_in(const std::string& text)
 Result<Key> key_in(const std::string& text);
 
 /// What OpenSSL could not do, with its reason; forgets its errors.
-tl::unexpected<Error> refused(const std::string& what);
+std::unexpected<Error> refused(const std::string& what);
 
 }  // namespace holdfast::tls

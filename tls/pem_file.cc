@@ -117,7 +117,7 @@ namespace {
 // The certificates of every public authority take a quarter of it.
 constexpr std::size_t kMaxBytes = std::size_t{1} << 20;
 
-tl::unexpected<Error> unreadable(int error) {
+std::unexpected<Error> unreadable(int error) {
   if (error == ENOENT) return fail(Errc::kInvalidArgument, "does not exist");
   if (error == EISDIR) return fail(Errc::kInvalidArgument, "is a directory, not a file");
   const std::string reason = std::strerror(error);
@@ -154,7 +154,7 @@ Owner take(std::string_view& der) {
   return object;
 }
 
-tl::unexpected<Error> not_taken(std::string_view der) {
+std::unexpected<Error> not_taken(std::string_view der) {
   using Bundle = std::unique_ptr<PKCS12, Free<PKCS12_free>>;
   using Encrypted = std::unique_ptr<X509_SIG, Free<X509_SIG_free>>;
   if (take<Bundle, d2i_PKCS12>(der)) {

@@ -68,9 +68,9 @@ std::vector<std::string> environment_of(const Launch& launch) {
   _exit(kNotRun);
 }
 
-tl::unexpected<int> not_run(const std::string& program, int error) {
+std::unexpected<int> not_run(const std::string& program, int error) {
   complain("cannot run " + program + ": " + std::strerror(error));
-  return tl::unexpected(error == ENOENT ? kNotFound : kNotRun);
+  return std::unexpected(error == ENOENT ? kNotFound : kNotRun);
 }
 
 bool has_terminal() {
@@ -85,7 +85,7 @@ bool comes_from_keys(int signal) { return signal == SIGINT || signal == SIGQUIT 
 
 }  // namespace
 
-tl::expected<pid_t, int> spawn(Launch launch) {
+std::expected<pid_t, int> spawn(Launch launch) {
   std::vector<std::string> environment = environment_of(launch);
   const std::vector<char*> words = pointers(launch.words);
   const std::vector<char*> variables = pointers(environment);
@@ -106,10 +106,10 @@ tl::expected<pid_t, int> spawn(Launch launch) {
   close(ends[0]);
   if (may_run && error == 0) return process;
   if (process > 0) waitpid(process, nullptr, 0);
-  return error == 0 ? tl::unexpected(kNotRun) : not_run(launch.words.front(), error);
+  return error == 0 ? std::unexpected(kNotRun) : not_run(launch.words.front(), error);
 }
 
-tl::expected<void, int> check_executable(const std::string& program) {
+std::expected<void, int> check_executable(const std::string& program) {
   const auto file = find_executable(program);
   if (!file) return not_run(program, file.error());
   const std::string interpreter = env_interpreter_of(*file);
@@ -123,13 +123,13 @@ int exit_status_of(int wait_status) {
   return WIFSIGNALED(wait_status) ? 128 + WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
 
-tl::expected<ChildProcess, int> ChildProcess::start(Launch launch, Rest rest) {
+std::expected<ChildProcess, int> ChildProcess::start(Launch launch, Rest rest) {
   ChildProcess child(rest, launch.signal_command_only);
   const pid_t shared_group = getpgrp();
   const bool is_shared = has_terminal();
   launch.has_own_group = !is_shared;
   const auto process = spawn(std::move(launch));
-  if (!process) return tl::unexpected(process.error());
+  if (!process) return std::unexpected(process.error());
   child.process_ = *process;
   child.group_ = is_shared ? shared_group : *process;
   return child;

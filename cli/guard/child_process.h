@@ -3,10 +3,10 @@
 #include <sys/types.h>
 
 #include <csignal>
+#include <expected>
 #include <functional>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -30,9 +30,9 @@ struct Launch {
 
 /// Errors: the exit status that shells have, 127 not found or 126 not run; the reason is on stderr, unless
 /// may_run refused.
-tl::expected<pid_t, int> spawn(Launch launch);
+std::expected<pid_t, int> spawn(Launch launch);
 /// Checks that spawn() could start the program, without starting it. Errors: as spawn().
-tl::expected<void, int> check_executable(const std::string& program);
+std::expected<void, int> check_executable(const std::string& program);
 /// Of what waitpid() says: 128 + N for signal N.
 int exit_status_of(int wait_status);
 
@@ -50,7 +50,7 @@ class ChildProcess {
   };
 
   /// Errors: as spawn(). Requires: SIGCHLD is blocked.
-  static tl::expected<ChildProcess, int> start(Launch launch, Rest rest);
+  static std::expected<ChildProcess, int> start(Launch launch, Rest rest);
 
   /// Collects what has ended; never waits. Returns: the exit status, once the first process has ended and,
   /// if it ended by a signal or was told to, the rest too.

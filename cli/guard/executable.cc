@@ -62,9 +62,9 @@ bool continues_search(int error) {
 
 }  // namespace
 
-tl::expected<std::string, int> find_executable(const std::string& program) {
+std::expected<std::string, int> find_executable(const std::string& program) {
   if (program.empty() || program.find('/') != std::string::npos) {
-    if (const int error = file_error(program); error != 0) return tl::unexpected(error);
+    if (const int error = file_error(program); error != 0) return std::unexpected(error);
     return program;
   }
   const char* const variable = std::getenv("PATH");
@@ -77,11 +77,11 @@ tl::expected<std::string, int> find_executable(const std::string& program) {
     std::string file = directory + "/" + program;
     error = file_error(file);
     if (error == 0) return file;
-    if (!continues_search(error)) return tl::unexpected(error);
+    if (!continues_search(error)) return std::unexpected(error);
     was_denied = was_denied || error == EACCES;
     begin = end + 1;
   }
-  return tl::unexpected(was_denied ? EACCES : error);
+  return std::unexpected(was_denied ? EACCES : error);
 }
 
 std::string env_interpreter_of(const std::string& script) {

@@ -114,7 +114,7 @@ bool Notice::take() const {
   return eventfd_read(descriptor_, &count) == 0;
 }
 
-tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<int(Guard&)>& work) {
+std::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<int(Guard&)>& work) {
   // Both last as long as the two processes do.
   void* const shared =
       mmap(nullptr, sizeof(Guard::Record), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -146,7 +146,7 @@ tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<
   const Deadlines& deadlines = record.deadlines;
   if (supervise_guard(BootClock::now, deadlines, {await_event, kill_guard}, tree_of(descendants, deadlines)))
     return exit_status;
-  return tl::unexpected(GuardFailure{deadlines.command != 0, record.lease_to_revoke});
+  return std::unexpected(GuardFailure{deadlines.command != 0, record.lease_to_revoke});
 }
 
 std::optional<Signal> Guard::next_signal() {

@@ -2,9 +2,9 @@
 
 #include <atomic>
 #include <chrono>
+#include <expected>
 #include <functional>
 #include <optional>
-#include <tl/expected.hpp>
 
 #include "cli/guard/boot_clock.h"
 #include "cli/guard/child_process.h"
@@ -102,6 +102,6 @@ struct GuardFailure {
 
 /// Runs `work` in a new process, the guard; this one is the wrapper. Returns: the exit status of `work`.
 /// Requires: this process has no other thread.
-tl::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<int(Guard&)>& work);
+std::expected<int, GuardFailure> run_guard(Signals& signals, const std::function<int(Guard&)>& work);
 
 }  // namespace holdfast::cli

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "base/text.h"
+#include "base/unicode.h"
 #include "cli/input_file.h"
 #include "cli/quoted_text.h"
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/keys/document.h"
 #include "cli/keys/dotenv.h"
 #include "cli/keys/json_file.h"

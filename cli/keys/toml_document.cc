@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/keys/document.h"
 #include "cli/quoted_text.h"
 
@@ -127,7 +128,7 @@ class TomlReader {
 
 client::Result<KeySet> parse_toml(std::string_view text, ListStyle lists) {
   // toml++ would skip a second byte order mark without counting its column.
-  while (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  while (starts_with_byte_order_mark(text)) text = without_byte_order_mark(text);
   if (auto bounded = check_toml_names(text); !bounded) return tl::unexpected(bounded.error());
   try {
     return TomlReader(text).read(toml::parse(text), lists);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast::cli {
 
@@ -24,10 +25,7 @@ bool Field::is_set(bool is_printed) const {
   return !text.empty() && !(can_be_false && is_false_or_zero(content()));
 }
 
-std::string_view Field::content() const {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  return trimmed(std::string_view(text).substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0));
-}
+std::string_view Field::content() const { return trimmed(without_byte_order_mark(text)); }
 
 Field text_field(const char* name, std::string text) { return {name, Field::Kind::kText, std::move(text)}; }
 

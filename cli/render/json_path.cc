@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
+#include "base/unicode.h"
 #include "cli/input_file.h"
 #include "cli/keys/json_cursor.h"
 

@@ -10,6 +10,7 @@
 #include "base/instance_choice.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/quoted_text.h"
 
 namespace holdfast::cli {

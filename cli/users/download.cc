@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <climits>
 #include <ctime>
+#include <expected>
 #include <memory>
 
 #include "base/text.h"
@@ -182,8 +183,8 @@ class BlockingStream final : public kj::AsyncIoStream {
 };
 
 /// Throws kj::Exception if the connection or the protocol fails.
-tl::expected<std::string, std::string> get(BlockingStream& stream, const Target& target,
-                                           const DownloadOptions& options) {
+std::expected<std::string, std::string> get(BlockingStream& stream, const Target& target,
+                                            const DownloadOptions& options) {
   kj::EventLoop loop;
   kj::WaitScope waiting(loop);
   const kj::HttpHeaderTable table;
@@ -203,12 +204,12 @@ tl::expected<std::string, std::string> get(BlockingStream& stream, const Target&
                                    ? "redirections are not followed, so pass the final URL as --keys"
                                : status == 401 || status == 403 ? "check --issuer-token-file"
                                                                 : "check --url, or pass --keys";
-    return tl::unexpected("the server responded with status " + std::to_string(status) + "; " + advice);
+    return std::unexpected("the server responded with status " + std::to_string(status) + "; " + advice);
   }
   std::string text(options.max_bytes + 1, '\0');
   text.resize(response.body->tryRead(text.data(), text.size(), text.size()).wait(waiting));
   if (text.size() > options.max_bytes)
-    return tl::unexpected("the response is larger than " + size_text(options.max_bytes));
+    return std::unexpected("the response is larger than " + size_text(options.max_bytes));
   return text;
 }
 

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "cli/arguments.h"
 #include "cli/command.h"
 #include "cli/input_file.h"

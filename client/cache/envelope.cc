@@ -127,7 +127,7 @@ Result<void> remove_envelope(const std::string& path) {
   return {};
 }
 
-tl::unexpected<Error> unusable_cache(const std::string& path, const std::string& why) {
+std::unexpected<Error> unusable_cache(const std::string& path, const std::string& why) {
   return fail(Errc::kInvalidArgument, "the cache file " + path + " " + why);
 }
 

@@ -34,7 +34,7 @@ Result<void> write_envelope(const std::string& path, const CacheFormat& format,
 /// Succeeds without an effect unless the path is a regular file.
 Result<void> remove_envelope(const std::string& path);
 /// Returns: kInvalidArgument. `why` follows the file's name in the message.
-tl::unexpected<Error> unusable_cache(const std::string& path, const std::string& why);
+std::unexpected<Error> unusable_cache(const std::string& path, const std::string& why);
 
 CacheTime to_cache_time(Instant time);
 /// Returns: a time that is not in the future.

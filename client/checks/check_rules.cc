@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast::sdk {
 
@@ -62,9 +63,7 @@ Duration pause_while_starting(Duration age, Duration interval) {
 }
 
 std::string note_of(std::string_view output) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  if (output.starts_with(kByteOrderMark)) output.remove_prefix(kByteOrderMark.size());
-  std::string_view line = trimmed(output);
+  std::string_view line = trimmed(without_byte_order_mark(output));
   line = line.substr(0, line.find_first_of("\r\n"));
   std::string note;
   while (!line.empty()) {

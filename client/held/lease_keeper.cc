@@ -154,11 +154,11 @@ kj::Promise<LeaseKeeper::Results> LeaseKeeper::ask(Batch& batch, Link& link) {
   return sdk::send(ask_for_outcome<Results::value_type>(kj::mv(request), &read_renewals))
       .then(
           [](Result<Results::value_type> results) -> Results {
-            if (!results) return tl::unexpected(LinkFailure::response(std::move(results.error())));
+            if (!results) return std::unexpected(LinkFailure::response(std::move(results.error())));
             return std::move(*results);
           },
           [](kj::Exception&& exception) -> Results {
-            return tl::unexpected(LinkFailure::silence(exception.getDescription().cStr()));
+            return std::unexpected(LinkFailure::silence(exception.getDescription().cStr()));
           });
 }
 

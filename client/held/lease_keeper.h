@@ -59,7 +59,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
     Duration limit = Duration::max();
     bool has_failed = false;  ///< or is late
   };
-  using Results = tl::expected<std::vector<session::RenewalResult>, LinkFailure>;
+  using Results = std::expected<std::vector<session::RenewalResult>, LinkFailure>;
 
   void tick();
   void send_due(Instant at);

@@ -260,23 +260,23 @@ kj::Promise<Result<LockGrant>> LockClaim::queue() {
 }
 
 kj::Promise<Result<LockGrant>> LockClaim::wait_over(kj::Own<Link> link) {
-  using Ended = tl::expected<LockGrant, LinkFailure>;
+  using Ended = std::expected<LockGrant, LinkFailure>;
   Link& used = *link;
   if (auto supported = used.check_level(level_of_claim(options_, claim_)); !supported)
     return Reply(fail(std::move(supported).error()));
   auto useless =
-      link->useless().then([](LinkFailure why) -> Ended { return tl::unexpected(std::move(why)); });
+      link->useless().then([](LinkFailure why) -> Ended { return std::unexpected(std::move(why)); });
   auto waiting =
       kj::evalNow([this, &used]() {
         return send(ask(Attempt{used, engine_.login().token(), engine_.options().call_timeout, {}}));
       })
           .then(
               [](Reply reply) -> Ended {
-                if (!reply) return tl::unexpected(LinkFailure::response(std::move(reply.error())));
+                if (!reply) return std::unexpected(LinkFailure::response(std::move(reply.error())));
                 return *reply;
               },
               [](kj::Exception&& exception) -> Ended {
-                return tl::unexpected(LinkFailure::silence(exception.getDescription().cStr()));
+                return std::unexpected(LinkFailure::silence(exception.getDescription().cStr()));
               })
           .exclusiveJoin(kj::mv(useless));
 

@@ -9,6 +9,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "client/calls/errors.h"
 #include "client/calls/registry_requests.h"
 #include "client/calls/requests.h"

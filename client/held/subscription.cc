@@ -98,7 +98,7 @@ kj::Promise<void> Subscription::serve() {
 }
 
 kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
-  using Handle = tl::expected<schema::Handle::Client, LinkFailure>;
+  using Handle = std::expected<schema::Handle::Client, LinkFailure>;
   auto member_ended = kj::newPromiseAndFulfiller<Error>();
   member_ended_ = kj::mv(member_ended.fulfiller);
   Link& used = *link;
@@ -110,19 +110,19 @@ kj::Promise<void> Subscription::serve_over(kj::Own<Link> link) {
       })
           .then(
               [](Result<schema::Handle::Client> handle) -> Handle {
-                if (!handle) return tl::unexpected(LinkFailure::response(std::move(handle.error())));
+                if (!handle) return std::unexpected(LinkFailure::response(std::move(handle.error())));
                 return kj::mv(*handle);
               },
               [](kj::Exception&& exception) -> Handle {
-                return tl::unexpected(LinkFailure::silence(exception.getDescription().cStr()));
+                return std::unexpected(LinkFailure::silence(exception.getDescription().cStr()));
               })
           .exclusiveJoin(engine_.loop().timer().afterDelay(delay(Duration(limit))).then([]() -> Handle {
-            return tl::unexpected(LinkFailure::silence("no response in time"));
+            return std::unexpected(LinkFailure::silence("no response in time"));
           }));
   if (engine_.calls().has_choice()) {
     // A watch can need a quorum, so a partitioned member would hold the request until the timeout.
     subscribed = subscribed.exclusiveJoin(
-        member_failed(used).then([](LinkFailure why) -> Handle { return tl::unexpected(std::move(why)); }));
+        member_failed(used).then([](LinkFailure why) -> Handle { return std::unexpected(std::move(why)); }));
   }
   return subscribed
       .then([this, &used,

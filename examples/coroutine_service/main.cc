@@ -2,8 +2,6 @@
 ///
 /// Each copy greets TCP clients, is registered as "greeter", follows its settings and logs the leader. One
 /// copy migrates the data, and the leader writes reports. SIGTERM or SIGINT ends the service gracefully.
-///
-/// Options and transactions are variables, because GCC 12 miscompiles braced lists in a co_await expression.
 #include <csignal>
 #include <exception>
 #include <iostream>
@@ -71,11 +69,11 @@ class Greeter {
   }
 
   awaitable<void> prepare() {
-    auto opened = co_await holdfast_.async_follow("greeter/", read_weight, FollowOptions(), use_awaitable);
+    auto opened = co_await holdfast_.async_follow("greeter/", read_weight, {}, use_awaitable);
     const Settings& settings = settings_.emplace(std::move(opened).value());
     const auto migration = [this](Lock& lock) { return migrate(lock); };
-    const LockOptions limits{.at_most = 1min};
-    check(co_await holdfast_.async_with_lock("greeter-migration", migration, limits, use_awaitable));
+    check(
+        co_await holdfast_.async_with_lock("greeter-migration", migration, {.at_most = 1min}, use_awaitable));
     spawn(serve(settings));
     spawn(advertise(settings));
     spawn(log_leaders());
@@ -86,7 +84,7 @@ class Greeter {
   /// one.
   awaitable<Result<void>> migrate(const Lock& lock) {
     const GetResult version =
-        (co_await holdfast_.async_get("greeter-data/version", GetOptions(), use_awaitable)).value();
+        (co_await holdfast_.async_get("greeter-data/version", {}, use_awaitable)).value();
     if (!version.entries.empty()) co_return Result<void>();
     const Transaction migration{.then = {PutStep{"greeter-data/version", "1"}}};
     (co_await holdfast_.async_transact(lock, migration, use_awaitable)).value();
@@ -109,8 +107,7 @@ class Greeter {
     Instance instance{id_, "127.0.0.1", acceptor_.local_endpoint().port()};
     instance.weight = *seen.value<std::uint32_t>();
     auto registration =
-        (co_await holdfast_.async_register_instance("greeter", instance, RegisterOptions(), use_awaitable))
-            .value();
+        (co_await holdfast_.async_register_instance("greeter", instance, {}, use_awaitable)).value();
     while (true) {
       seen = (co_await holdfast_.async_wait_for_change(settings, seen, use_awaitable)).value();
       instance.weight = *seen.value<std::uint32_t>();
@@ -129,7 +126,7 @@ class Greeter {
 
   awaitable<void> lead() {
     const auto work = [this](Leadership& leadership) { return write_reports(leadership); };
-    check(co_await holdfast_.async_lead("greeter-reports", id_, work, LeadOptions(), use_awaitable));
+    check(co_await holdfast_.async_lead("greeter-reports", id_, work, {}, use_awaitable));
   }
 
   /// The library cancels this coroutine when the leadership ends.

@@ -5,10 +5,10 @@
 
 namespace log_agent {
 
-tl::expected<std::vector<Collected>, std::string> parse_collect_list(std::string_view document) {
+std::expected<std::vector<Collected>, std::string> parse_collect_list(std::string_view document) {
   const auto json = nlohmann::json::parse(document, nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded()) return tl::unexpected<std::string>("it is not JSON");
-  if (!json.is_array()) return tl::unexpected<std::string>("it is not a list");
+  if (json.is_discarded()) return std::unexpected<std::string>("it is not JSON");
+  if (!json.is_array()) return std::unexpected<std::string>("it is not a list");
   std::vector<Collected> list;
   for (const auto& item : json) {
     const auto text = [&item](const char* name) {
@@ -17,7 +17,7 @@ tl::expected<std::vector<Collected>, std::string> parse_collect_list(std::string
     };
     Collected collected{text("path"), text("topic")};
     if (collected.path.empty() || collected.topic.empty()) {
-      return tl::unexpected("the item " + item.dump() + " lacks \"path\" or \"topic\"");
+      return std::unexpected("the item " + item.dump() + " lacks \"path\" or \"topic\"");
     }
     list.push_back(std::move(collected));
   }

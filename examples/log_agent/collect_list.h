@@ -1,9 +1,9 @@
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace log_agent {
@@ -17,7 +17,7 @@ struct Collected {
 
 /// Reads the document behind /logagent/<ip>/collect, a JSON list: [{"path": "/var/log/app.log", "topic":
 /// "app"}, ...] Returns: the list, sorted, each entry once; or what is wrong with the document.
-tl::expected<std::vector<Collected>, std::string> parse_collect_list(std::string_view document);
+std::expected<std::vector<Collected>, std::string> parse_collect_list(std::string_view document);
 
 /// The list of a document on one line, for people. Without a document nothing is collected.
 std::string describe_list(const std::optional<std::string>& document);

@@ -21,7 +21,7 @@ bool is_listed_before(const PastChange& a, const PastChange& b) {
   return a.at != b.at ? a.at > b.at : a.key < b.key;
 }
 
-tl::unexpected<Error> incomplete() {
+std::unexpected<Error> incomplete() {
   return fail(Errc::kCorrupt, "a change is missing from this member's history");
 }
 

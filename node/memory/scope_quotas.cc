@@ -14,8 +14,8 @@ namespace {
 
 constexpr std::uint64_t kMinClaimAllowanceBytes = 256 * limits::kKiB;
 
-tl::unexpected<Error> quota_exceeded(const std::string& name, const state::Quota& quota, std::uint64_t used,
-                                     std::int64_t earlier, std::int64_t needed) {
+std::unexpected<Error> quota_exceeded(const std::string& name, const state::Quota& quota, std::uint64_t used,
+                                      std::int64_t earlier, std::int64_t needed) {
   const std::string forecast =
       earlier != 0 ? ", would use " + size_text(grown_by(used, earlier)) + " after the earlier writes" : "";
   return fail(Error{Errc::kDiskFull,

@@ -11,18 +11,18 @@ namespace holdfast::catalog {
 
 namespace {
 
-tl::unexpected<Error> unknown_service(const std::string& id) {
+std::unexpected<Error> unknown_service(const std::string& id) {
   return fail(Errc::kInstanceNotFound, "Unknown service ID \"" + id + "\"");
 }
 
-tl::unexpected<Error> only_elsewhere(const std::string& what, const Key& key) {
+std::unexpected<Error> only_elsewhere(const std::string& what, const Key& key) {
   return fail(Errc::kInstanceNotFound,
               "Unknown " + what + " ID \"" + key.second + "\" on node " + key.first +
                   ". Another node has this ID; deregister it from that host, or name its node in "
                   "/v1/catalog/deregister");
 }
 
-tl::unexpected<Error> unknown_node(const std::string& name) {
+std::unexpected<Error> unknown_node(const std::string& name) {
   return fail(Errc::kInstanceNotFound,
               "Missing node registration for \"" + name +
                   "\"; /v1/catalog/nodes lists the nodes, and a client's node is named after its address");

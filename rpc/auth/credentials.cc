@@ -55,8 +55,8 @@ Result<void> check_secrets(const Gate& gate) {
 
 Result<void> check_credentials_size(const std::string& user, const std::string& password,
                                     std::size_t max_bytes = limits::kMaxPasswordBytes) {
-  return state::all_of(state::check_size("the user's name", user.size(), limits::kMaxNameBytes),
-                       state::check_size("the password", password.size(), max_bytes));
+  return state::first_error(state::check_size("the user's name", user.size(), limits::kMaxNameBytes),
+                            state::check_size("the password", password.size(), max_bytes));
 }
 
 IssuedToken issued_token(const Gate& gate, const std::string& token, milliseconds refresh_after = {}) {
@@ -127,7 +127,7 @@ void hash_password(const SharedPasswordCall& call, const std::string& password,
 
 /// Warn mode must not break a client that has a wrong password. After kAuthOff, clients continue without a
 /// login, as they do while authentication is off.
-tl::unexpected<Error> reject_login(const PasswordCall& call, const std::string& user, const Error& wrong) {
+std::unexpected<Error> reject_login(const PasswordCall& call, const std::string& user, const Error& wrong) {
   if (wrong.code != Errc::kWrongPassword || call.table().mode() != auth::Mode::kWarn || !call.options.caller)
     return fail(wrong);
   call.gate.warn_list().add_denial(*call.options.caller, call.table().id_of(user), wrong);
@@ -185,7 +185,7 @@ void log_in_with_password(const SharedPasswordCall& call, const LogIn& login, co
   const bool resembles_jwt = login.password.find("eyJ") != std::string::npos;  // {" in base64
   const auto reject = [call, user = login.user, jwt, resembles_jwt] {
     Error error =
-        jwt ? call->gate.jwts().reject_issuer({call->host(), user}, *jwt) : state::wrong_password().value();
+        jwt ? call->gate.jwts().reject_issuer({call->host(), user}, *jwt) : state::wrong_password().error();
     if (!jwt && resembles_jwt)
       error.message += ", or a malformed JWT; a JWT must be on one line, without quotes or the word Bearer";
     call->pending.end(reject_login(*call, user, error));
@@ -218,8 +218,8 @@ void log_in(const SharedPasswordCall& call, const LogIn& login) {
 
 void change_password(const SharedPasswordCall& call, const ChangePassword& change) {
   const std::uint16_t level = call->node.machine().feature_level();
-  if (auto able =
-          state::all_of(state::check_level(state::level::kTokenRotation, level), check_secrets(call->gate));
+  if (auto able = state::first_error(state::check_level(state::level::kTokenRotation, level),
+                                     check_secrets(call->gate));
       !able) {
     return call->pending.end(fail(able.error()));
   }
@@ -266,8 +266,9 @@ void IssueToken::start(const node::Node& node, Gate& gate, Proposer& proposer, D
 
 Result<void> ChangePassword::validate() const {
   if (new_password.empty()) return fail(Errc::kInvalidArgument, "the new password must not be empty");
-  return state::all_of(check_credentials_size(user, current_password),
-                       state::check_size("the new password", new_password.size(), limits::kMaxPasswordBytes));
+  return state::first_error(
+      check_credentials_size(user, current_password),
+      state::check_size("the new password", new_password.size(), limits::kMaxPasswordBytes));
 }
 
 void ChangePassword::start(Loop& loop, node::Node& node, Gate& gate, Proposer& proposer, Duration within,
@@ -280,8 +281,8 @@ Result<void> ChangeAuth::validate() const {
       change.action == auth::Change::Action::kAddUser || change.action == auth::Change::Action::kSetPassword;
   if (!password.empty() && !takes_password)
     return fail(Errc::kInvalidArgument, "this action does not accept a password");
-  return state::all_of(state::OperationTraits<auth::Change>::validate(change),
-                       state::check_size("the password", password.size(), limits::kMaxPasswordBytes));
+  return state::first_error(state::OperationTraits<auth::Change>::validate(change),
+                            state::check_size("the password", password.size(), limits::kMaxPasswordBytes));
 }
 
 void ChangeAuth::start(Loop& loop, node::Node& node, Gate& gate, Proposer& proposer, Duration within,

@@ -8,8 +8,8 @@
 namespace holdfast::rpc {
 
 Result<void> LoadIssuer::validate() const {
-  return state::all_of(state::check_issuer_settings({name, {url, audience}, overlap}),
-                       state::check_size("the key set", key_set.size(), limits::kMaxKeySetBytes));
+  return state::first_error(state::check_issuer_settings({name, {url, audience}, overlap}),
+                            state::check_size("the key set", key_set.size(), limits::kMaxKeySetBytes));
 }
 
 void LoadIssuer::start(Gate& gate, Proposer& proposer, Duration within, Pending pending) const {

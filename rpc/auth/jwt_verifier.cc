@@ -17,7 +17,7 @@ constexpr std::chrono::minutes kNotBeforeLeeway{1};
 constexpr std::chrono::minutes kRejectionLogInterval{1};
 constexpr std::size_t kMaxLoggedRejections = 100;
 
-tl::unexpected<Error> too_many_jwts() {
+std::unexpected<Error> too_many_jwts() {
   return fail(Errc::kOverloaded, "too many JWTs are waiting to be verified; try again later");
 }
 
@@ -50,7 +50,7 @@ bool JwtVerifier::knows_issuer_of(const Jwt& jwt) const {
 Error JwtVerifier::reject_issuer(const PasswordQueue::Source& source, const Jwt& jwt) {
   return reject(source,
                 "no issuer has the URL " + claim_text(jwt.issuer) + "; add it with holdfast issuer add")
-      .value();
+      .error();
 }
 
 void JwtVerifier::verify(Attempt attempt, Jwt jwt, Done done) {
@@ -155,7 +155,7 @@ Result<auth::VerifiedJwt> JwtVerifier::check_claims(const PasswordQueue::Source&
   return auth::VerifiedJwt{std::move(name), signer.revision, expires};
 }
 
-tl::unexpected<Error> JwtVerifier::reject(const PasswordQueue::Source& source, const std::string& reason) {
+std::unexpected<Error> JwtVerifier::reject(const PasswordQueue::Source& source, const std::string& reason) {
   if (loop_.now() >= logged_since_ + kRejectionLogInterval) {
     logged_.clear();
     logged_since_ = loop_.now();

@@ -55,7 +55,7 @@ class JwtVerifier {
   bool start(Attempt attempt, Jwt jwt, Done done);
   Result<auth::VerifiedJwt> check_claims(const PasswordQueue::Source& source, const Jwt& jwt,
                                          const Candidate& signer);
-  tl::unexpected<Error> reject(const PasswordQueue::Source& source, const std::string& reason);
+  std::unexpected<Error> reject(const PasswordQueue::Source& source, const std::string& reason);
 
   Loop& loop_;
   const node::Node& node_;

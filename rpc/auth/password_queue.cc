@@ -20,7 +20,7 @@ constexpr std::uint64_t kMaxDoublings = 3;
 constexpr std::chrono::minutes kAttemptRetention{5};
 constexpr std::chrono::minutes kAttemptSweepInterval{1};
 
-tl::unexpected<Error> too_many_attempts() {
+std::unexpected<Error> too_many_attempts() {
   return fail(Errc::kOverloaded, "too many password checks are pending; try again later");
 }
 

@@ -52,7 +52,7 @@ struct MethodCodec {
       if (params.hasPage())
         asked->page = Page{string_of(params.getPage().getCursor()), params.getPage().getLimit()};
     }
-    return Result<Request>(tl::in_place, std::in_place_type<MethodRequest>, *std::move(asked));
+    return Result<Request>(std::in_place, std::in_place_type<MethodRequest>, *std::move(asked));
   }
 
   static schema::Call::Reader call(capnp::AnyPointer::Reader params) {

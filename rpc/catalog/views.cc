@@ -5,7 +5,7 @@
 
 #include "base/endpoint.h"
 #include "base/letter_case.h"
-#include "base/text.h"
+#include "base/unicode.h"
 #include "rpc/methods/services.h"
 
 namespace holdfast::rpc {
@@ -19,7 +19,7 @@ Shared<Record> share(Record record) {
   return std::make_shared<const Record>(std::move(record));
 }
 
-tl::unexpected<Error> too_many_keys() {
+std::unexpected<Error> too_many_keys() {
   return fail(Errc::kLimitExceeded,
               "a response can contain at most " + std::to_string(QueryCatalog::kMaxKeys) + " keys and " +
                   std::to_string(QueryCatalog::kMaxKeyBytes) + " bytes; use a longer prefix");

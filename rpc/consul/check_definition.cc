@@ -7,6 +7,7 @@
 #include "base/endpoint.h"
 #include "base/letter_case.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "rpc/probes/probe_executor.h"
 
 namespace holdfast::rpc::consul {

@@ -1,8 +1,8 @@
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "base/result.h"
 
@@ -37,7 +37,7 @@ struct Status {
 };
 
 template <typename T>
-using Outcome = tl::expected<T, Status>;
+using Outcome = std::expected<T, Status>;
 
 /// A refusal that etcd has a text for: `return refuse(refusals::kKeyNotProvided);`
 struct Refusal {
@@ -46,8 +46,8 @@ struct Refusal {
 
   Status status() const { return {code, std::string(text)}; }
 };
-inline tl::unexpected<Status> refuse(const Refusal& refusal) { return tl::unexpected(refusal.status()); }
-inline tl::unexpected<Status> refuse(Status status) { return tl::unexpected(std::move(status)); }
+inline std::unexpected<Status> refuse(const Refusal& refusal) { return std::unexpected(refusal.status()); }
+inline std::unexpected<Status> refuse(Status status) { return std::unexpected(std::move(status)); }
 
 namespace refusals {
 

@@ -26,8 +26,8 @@ void hide_unreadable_prefixes(ClientReport& report, const state::Tables& tables,
 }  // namespace
 
 Result<void> ShowClients::validate() const {
-  return state::all_of(state::check_text("the user's name", user, limits::kMaxNameBytes),
-                       state::check_count("the requested list", limit, "entries", kMaxLimit));
+  return state::first_error(state::check_text("the user's name", user, limits::kMaxNameBytes),
+                            state::check_count("the requested list", limit, "entries", kMaxLimit));
 }
 
 void ShowClients::start(Loop& loop, const MemberInfo& member, OtherMembers& others, Duration within,

@@ -122,11 +122,12 @@ Result<void> ListEvents::validate() const {
                 "the period ends before it starts; use an earlier start or a later end");
   if (std::ranges::any_of(filter.kinds, [](EventKind kind) { return kind > EventKind::kPolicy; }))
     return fail(Errc::kInvalidArgument, "the kind of events must be service, lock, key, cluster or policy");
-  return state::all_of(state::check_count("the filter", filter.kinds.size(), "kinds", kMaxEventKinds),
-                       state::check_size("the service's name", filter.service.size(), limits::kMaxNameBytes),
-                       state::check_size("the lock's name", filter.lock.size(), limits::kMaxKeyBytes),
-                       state::check_size("the prefix", filter.prefix.size(), limits::kMaxKeyBytes),
-                       state::check_size("the user's name", filter.user.size(), limits::kMaxNameBytes));
+  return state::first_error(
+      state::check_count("the filter", filter.kinds.size(), "kinds", kMaxEventKinds),
+      state::check_size("the service's name", filter.service.size(), limits::kMaxNameBytes),
+      state::check_size("the lock's name", filter.lock.size(), limits::kMaxKeyBytes),
+      state::check_size("the prefix", filter.prefix.size(), limits::kMaxKeyBytes),
+      state::check_size("the user's name", filter.user.size(), limits::kMaxNameBytes));
 }
 
 void ListEvents::start(node::Node& node, const Gate& gate, Pending pending) const {

@@ -34,7 +34,7 @@ void erase(Members& members, const std::string& name) {
   std::erase_if(members, [&](const raft::Member& member) { return member.name == name; });
 }
 
-tl::unexpected<Error> not_found(const raft::Membership& now, const std::string& name) {
+std::unexpected<Error> not_found(const raft::Membership& now, const std::string& name) {
   std::string names;
   for (const auto* part : {&now.voters, &now.learners}) {
     for (const raft::Member& member : *part) names += (names.empty() ? "" : ", ") + member.name;

@@ -138,8 +138,8 @@ class UsageScan : public std::enable_shared_from_this<UsageScan> {
 }  // namespace
 
 Result<void> ShowUsage::validate() const {
-  return state::all_of(state::check_size("the prefix", prefix.size(), limits::kMaxNameBytes),
-                       state::check_count("the requested list", limit, "entries", kMaxLimit));
+  return state::first_error(state::check_size("the prefix", prefix.size(), limits::kMaxNameBytes),
+                            state::check_count("the requested list", limit, "entries", kMaxLimit));
 }
 
 void ShowUsage::start(const node::Node& node, node::FairTaskQueue& answers, Pending pending) const {

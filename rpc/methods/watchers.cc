@@ -205,8 +205,8 @@ void ListWatchers::add_uses(Uses& uses) const {
 Result<void> ListWatchers::validate() const {
   if (keys.empty() == service.empty())
     return fail(Errc::kInvalidArgument, "set either keys or service to select the watchers");
-  return state::all_of(state::check_count("the request", keys.size(), "ranges of keys", kMaxRanges),
-                       state::check_text("the service's name", service, limits::kMaxNameBytes));
+  return state::first_error(state::check_count("the request", keys.size(), "ranges of keys", kMaxRanges),
+                            state::check_text("the service's name", service, limits::kMaxNameBytes));
 }
 
 void ListWatchers::start(const MemberInfo& member, OtherMembers& others, Duration within,

@@ -151,7 +151,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
     });
   }
 
-  static tl::unexpected<Error> too_large_to_sort() {
+  static std::unexpected<Error> too_large_to_sort() {
     return fail(Errc::kLimitExceeded,
                 "the range has more than the " + std::to_string(kMostSortedBytes) +
                     " bytes that can be sorted; request a smaller range, or sort by key");

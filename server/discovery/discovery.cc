@@ -92,7 +92,7 @@ class Registrar {
 
  private:
   /// Registering again could start a second list beside a list that other members have already used.
-  tl::unexpected<Error> registration_lost() const {
+  std::unexpected<Error> registration_lost() const {
     return fail(
         Errc::kMemberNotFound,
         "the registration of member \"" + self_.member.name + "\" under discovery token \"" + options_.token +

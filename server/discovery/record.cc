@@ -11,8 +11,8 @@ namespace {
 std::string token_label(const DiscoveryRecord& record) { return "discovery token \"" + record.token + "\""; }
 
 /// Explains why a complete record does not admit `self`.
-tl::unexpected<Error> reject_after_completion(const DiscoveryRecord& record,
-                                              const DiscoveryRegistration& self) {
+std::unexpected<Error> reject_after_completion(const DiscoveryRecord& record,
+                                               const DiscoveryRegistration& self) {
   const std::string& name = self.member.name;
   const std::string used =
       token_label(record) + " already belongs to the cluster " + member_list_text(record.members());

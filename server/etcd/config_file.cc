@@ -17,6 +17,7 @@
 #include "base/letter_case.h"
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast::server::etcd_mode {
 
@@ -97,7 +98,7 @@ class ConfigReader {
  private:
   const yaml_node_t& node_at(int index) const { return *yaml_document_get_node(&document_, index); }
 
-  tl::unexpected<Error> invalid_at(const yaml_node_t& node, const std::string& problem) const {
+  std::unexpected<Error> invalid_at(const yaml_node_t& node, const std::string& problem) const {
     return fail(Errc::kInvalidArgument,
                 path_ + ", line " + std::to_string(node.start_mark.line + 1) + ": " + problem);
   }
@@ -151,14 +152,16 @@ class ConfigReader {
 }  // namespace
 
 Result<Settings> read_config_file(const std::string& path, Findings& findings) {
-  const auto text = read_file(path, kMaxYamlBytes);
-  if (!text) {
+  auto bytes = read_file(path, kMaxYamlBytes);
+  if (!bytes) {
     return fail(Errc::kInvalidArgument,
                 "--config-file " + path +
-                    (text.error() == EFBIG
+                    (bytes.error() == EFBIG
                          ? " is larger than the limit of " + size_text(kMaxYamlBytes) + "; check the path"
-                         : " cannot be read: " + std::system_category().message(text.error())));
+                         : " cannot be read: " + std::system_category().message(bytes.error())));
   }
+  const auto text = decode_text_file(*std::move(bytes));
+  if (!text) return fail(Errc::kInvalidArgument, "--config-file " + path + " " + text.error().message);
   yaml_parser_t parser;
   if (yaml_parser_initialize(&parser) == 0) return fail(Errc::kInvalidArgument, path + ": out of memory");
   const std::unique_ptr<yaml_parser_t, void (*)(yaml_parser_t*)> parser_owner(&parser, yaml_parser_delete);

@@ -177,7 +177,7 @@ Result<void> apply_discovery(const OptionSources& discovery, Parsed& parsed) {
   return {};
 }
 
-tl::unexpected<Error> report_problems(std::vector<std::string> problems) {
+std::unexpected<Error> report_problems(std::vector<std::string> problems) {
   for (std::string& problem : problems) problem = quoted_unless_printable(problem);
   return fail(Errc::kInvalidArgument, joined(problems, "\n"));
 }

@@ -135,7 +135,7 @@ class Translator {
   void warn(std::string_view flag, const std::string& text) {
     findings_.warnings.push_back(origin(flag) + ": " + text);
   }
-  tl::unexpected<Error> reject(std::string_view flag, const std::string& problem) const {
+  std::unexpected<Error> reject(std::string_view flag, const std::string& problem) const {
     return fail(Errc::kInvalidArgument, origin(flag) + ": " + problem);
   }
 

@@ -60,7 +60,7 @@ Result<std::size_t> element_count(std::string_view page) {
 
 }  // namespace
 
-tl::unexpected<Error> damaged_snapshot(const std::string& reason) {
+std::unexpected<Error> damaged_snapshot(const std::string& reason) {
   return fail(Errc::kCorrupt,
               "is damaged: " + reason + "; save another snapshot, from another member if necessary");
 }

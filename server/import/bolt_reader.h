@@ -22,7 +22,7 @@ struct Extent {
 using ReadExtent = std::function<Result<std::string>(Extent)>;
 
 /// A kCorrupt error. Its message follows the name of the file.
-tl::unexpected<Error> damaged_snapshot(const std::string& reason);
+std::unexpected<Error> damaged_snapshot(const std::string& reason);
 
 /// Reads a little-endian database of bbolt, etcd's storage engine.
 /// Ref: docs/internals/design.md#etcd-import

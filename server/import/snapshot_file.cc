@@ -48,7 +48,7 @@ class UnchangedFile {
   }
 
  private:
-  static tl::unexpected<Error> unreadable(int error) {
+  static std::unexpected<Error> unreadable(int error) {
     return fail(Errc::kStorage, "cannot be read: " + std::system_category().message(error));
   }
 

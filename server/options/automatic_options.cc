@@ -7,6 +7,7 @@
 
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "raft/types.h"
 #include "server/options/tls_options.h"
 
@@ -91,10 +92,9 @@ Result<std::size_t> read_member_count(const std::filesystem::path& file) {
   const auto bytes = read_file(file.string(), limits::kKiB);
   if (!bytes)
     return fail(Errc::kInvalidArgument, file.string() + " cannot be read: " + std::strerror(bytes.error()));
-  const std::string_view text =
-      trimmed(std::string_view(*bytes).substr(bytes->starts_with("\xEF\xBB\xBF") ? 3 : 0));
+  const std::string text = decode_text_file(*bytes).value_or("");
   for (std::size_t count = 1; count <= raft::kMaxVoters; ++count) {
-    if (text == std::to_string(count)) return count;
+    if (trimmed(text) == std::to_string(count)) return count;
   }
   return fail(Errc::kInvalidArgument, file.string() + " must contain a number from 1 to " +
                                           std::to_string(raft::kMaxVoters) + " as ASCII or UTF-8 text");

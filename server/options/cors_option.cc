@@ -17,7 +17,7 @@
 namespace holdfast::server {
 namespace {
 
-tl::unexpected<Error> invalid_origin(const std::string& text, const std::string& problem) {
+std::unexpected<Error> invalid_origin(const std::string& text, const std::string& problem) {
   return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" " + problem);
 }
 

@@ -14,7 +14,7 @@
 namespace holdfast::server {
 namespace {
 
-tl::unexpected<Error> invalid_discovery(std::string message) {
+std::unexpected<Error> invalid_discovery(std::string message) {
   return fail(Errc::kInvalidArgument, std::move(message));
 }
 

@@ -13,7 +13,7 @@
 namespace holdfast::server {
 namespace {
 
-tl::unexpected<Error> invalid_dns_value(const std::string& text, const std::string& problem) {
+std::unexpected<Error> invalid_dns_value(const std::string& text, const std::string& problem) {
   return fail(Errc::kInvalidArgument, "\"" + abbreviated(text) + "\" " + problem);
 }
 

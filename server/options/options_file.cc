@@ -12,6 +12,7 @@
 
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "server/options/hints.h"
 #include "server/options/option_values.h"
 
@@ -48,8 +49,10 @@ Result<std::string> read(const std::string& path) {
   };
   auto content = read_file(path, kMaxConfigFileBytes);
   if (content) {
-    if (const auto checked = check_toml_nesting(*content); !checked) return unusable(checked.error().message);
-    return *std::move(content);
+    auto text = decode_text_file(*std::move(content));
+    if (!text) return unusable(text.error().message);
+    if (const auto checked = check_toml_nesting(*text); !checked) return unusable(checked.error().message);
+    return text;
   }
   if (content.error() == ENOENT) return unusable("does not exist");
   if (content.error() == EFBIG) {

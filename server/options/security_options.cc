@@ -8,6 +8,7 @@
 #include "auth/permission_index.h"
 #include "base/read_file.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "state/operations/checks.h"
 
 namespace holdfast::server {
@@ -28,7 +29,7 @@ Result<std::string> read_peer_secret(const std::string& path, bool may_be_absent
   if (!bytes) return fail(Errc::kInvalidArgument, path + " cannot be read: " + std::strerror(bytes.error()));
   // A newline or a byte order mark does not change a secret that is text.
   std::string_view secret = *bytes;
-  if (is_utf8(secret)) secret = trimmed(secret.substr(secret.starts_with("\xEF\xBB\xBF") ? 3 : 0));
+  if (is_utf8(secret)) secret = trimmed(without_byte_order_mark(secret));
   if (secret.empty() && may_be_absent) return std::string();
   if (secret.size() < kMinPeerSecretBytes || secret.size() > limits::kKiB) return wrong_size();
   return std::string(secret);

@@ -216,7 +216,7 @@ Result<void> check_import_is_current(const Options& options, const StartFacts& f
                                               start_over});
 }
 
-tl::unexpected<Error> snapshot_error(const std::filesystem::path& file, const Error& error) {
+std::unexpected<Error> snapshot_error(const std::filesystem::path& file, const Error& error) {
   return fail(error.code, "the etcd snapshot \"" + file.string() + "\" " + error.message);
 }
 

@@ -35,6 +35,6 @@ Result<void> check_no_etcd_data(const Options& options, const DirectoryFacts& di
 Result<void> check_import_is_current(const Options& options, const StartFacts& facts);
 
 /// `error` continues a sentence that starts with the file's name.
-tl::unexpected<Error> snapshot_error(const std::filesystem::path& file, const Error& error);
+std::unexpected<Error> snapshot_error(const std::filesystem::path& file, const Error& error);
 
 }  // namespace holdfast::server

@@ -82,7 +82,7 @@ Result<void> check_terms(const lock::Acquire& acquire) {
   }
   if (terms.defers_run && terms.once.empty())
     return fail(Errc::kInvalidArgument, "only a request that names a run can defer the run");
-  return all_of(
+  return first_error(
       check_mode(acquire), check_other_locks(acquire), check_retention(terms), check_maximum_hold(terms),
       check_text("the name of the run", terms.once, limits::kMaxNameBytes),
       check_count("the lock request", terms.around.size(), "enclosing leases", lock::kMostLeasesAround),
@@ -111,10 +111,10 @@ Result<void> OperationTraits<lock::Acquire>::validate(const lock::Acquire& acqui
   if (acquire.wait && *acquire.wait < milliseconds::zero()) {
     return fail(Errc::kInvalidArgument, "the time to wait for a lock is negative");
   }
-  return all_of(check_name("the lock's name", acquire.lock),
-                check_text("the owner's label", acquire.owner, limits::kMaxNameBytes),
-                check_lease("a lock", acquire.lease),
-                has_terms(acquire) ? check_terms(acquire) : Result<void>());
+  return first_error(check_name("the lock's name", acquire.lock),
+                     check_text("the owner's label", acquire.owner, limits::kMaxNameBytes),
+                     check_lease("a lock", acquire.lease),
+                     has_terms(acquire) ? check_terms(acquire) : Result<void>());
 }
 
 Reply OperationTraits<lock::Acquire>::apply(lock::Acquire& acquire, Tables& tables) {

@@ -19,7 +19,8 @@ struct OperationTraits<AnnounceMember> {
   static std::uint16_t level_of(const AnnounceMember&) { return level::kFirst; }
 
   static Result<void> validate(const AnnounceMember& announce) {
-    return all_of(check_name("the member's name", announce.name), check_address(announce.client_endpoint));
+    return first_error(check_name("the member's name", announce.name),
+                       check_address(announce.client_endpoint));
   }
 
   static void encode(const AnnounceMember& announce, auto to) {

@@ -18,7 +18,8 @@ struct OperationTraits<CancelAcquire> {
   static std::uint16_t level_of(const CancelAcquire&) { return level::kFirst; }
 
   static Result<void> validate(const CancelAcquire& cancel) {
-    return all_of(check_name("the lock's name", cancel.lock), check_lease("a cancellation", cancel.lease));
+    return first_error(check_name("the lock's name", cancel.lock),
+                       check_lease("a cancellation", cancel.lease));
   }
   static void add_uses(const CancelAcquire& cancel, Uses& uses) {
     uses.names(How::kWrite, What::kLocks, cancel.lock);

@@ -55,8 +55,9 @@ Result<void> check_right(const Right& right) {
     return fail(Errc::kInvalidArgument, "a permission on the cluster cannot have a range");
   if (!right.end.empty() && right.end <= right.begin)
     return fail(Errc::kInvalidArgument, "the end of a permission's range must be after its start");
-  return all_of(check_size("the start of a permission's range", right.begin.size(), limits::kMaxNameBytes),
-                check_size("the end of a permission's range", right.end.size(), limits::kMaxNameBytes + 1));
+  return first_error(
+      check_size("the start of a permission's range", right.begin.size(), limits::kMaxNameBytes),
+      check_size("the end of a permission's range", right.end.size(), limits::kMaxNameBytes + 1));
 }
 
 std::uint16_t OperationTraits<auth::Change>::level_of(const auth::Change& change) {

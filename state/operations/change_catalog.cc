@@ -32,14 +32,14 @@ Result<void> check_pairs(const catalog::Metadata& pairs) {
   Result<void> valid = check_count("the request", pairs.size(), "metadata pairs", limits::kMaxMetadataPairs);
   for (const auto& [key, value] : pairs) {
     if (!valid) break;
-    valid = all_of(check_name("a metadata key", key),
-                   check_text("a metadata value", value, limits::kMaxMetadataBytes));
+    valid = first_error(check_name("a metadata key", key),
+                        check_text("a metadata value", value, limits::kMaxMetadataBytes));
   }
   return valid;
 }
 
 Result<void> check_host(std::string_view address) {
-  return all_of(check_address(address), check_instance_address(address));
+  return first_error(check_address(address), check_instance_address(address));
 }
 
 /// Consul's clients also register URLs and socket paths. DNS and templates skip such instances.
@@ -65,13 +65,13 @@ Result<void> check_status(catalog::Health status, const std::string& output) {
 }
 
 Result<void> check_record(const catalog::Node& node) {
-  return all_of(check_node_name(node.name), check_host(node.address),
-                check_text("the node's ID", node.id, limits::kMaxNameBytes), check_pairs(node.meta),
-                check_pairs(node.tagged_addresses));
+  return first_error(check_node_name(node.name), check_host(node.address),
+                     check_text("the node's ID", node.id, limits::kMaxNameBytes), check_pairs(node.meta),
+                     check_pairs(node.tagged_addresses));
 }
 
 Result<void> check_record(const catalog::Service& service, const std::string& node) {
-  Result<void> valid = all_of(
+  Result<void> valid = first_error(
       check_name("the service's name", service.name), check_name("the service's ID", service.id),
       check_name("the service's ID with the node's name", catalog::instance_id({node, service.id})),
       check_service_address(service.address),
@@ -79,8 +79,8 @@ Result<void> check_record(const catalog::Service& service, const std::string& no
       check_count("the service", service.tagged_addresses.size(), "tagged addresses", limits::kMaxTags));
   for (const auto& [tag, tagged] : service.tagged_addresses) {
     if (!valid) break;
-    valid = all_of(check_name("the tag of an address", tag),
-                   check_text("a tagged address", tagged.address, limits::kMaxAddressBytes));
+    valid = first_error(check_name("the tag of an address", tag),
+                        check_text("a tagged address", tagged.address, limits::kMaxAddressBytes));
   }
   return valid;
 }
@@ -92,27 +92,27 @@ Result<void> check_record(const catalog::Check& check) {
   if (check.kind != Kind::kManual && check.interval <= milliseconds(0))
     return fail(Errc::kInvalidArgument, "the check needs a positive TTL or interval");
   // The default ID of a check is longer than the ID of its service.
-  return all_of(check.id.empty() ? check_name("the check's ID", check.id) : Result<void>(),
-                check_text("the check's ID", check.id, 2 * limits::kMaxNameBytes),
-                check_text("the check's name", check.name, 2 * limits::kMaxNameBytes),
-                check_text("the service's ID", check.service_id, limits::kMaxNameBytes),
-                check_text("the check's notes", check.notes, kMaxNotesBytes),
-                check_status(check.status, check.output),
-                check_text("the check's target", check.probe.target, kMaxTargetBytes),
-                check_text("the client's address", check.probe.origin, limits::kMaxAddressBytes),
-                check_text("the TLS server name", check.probe.server_name, limits::kMaxAddressBytes),
-                check_texts("headers", check.probe.headers, kMaxProbeHeaders, limits::kMaxMetadataBytes));
+  return first_error(
+      check.id.empty() ? check_name("the check's ID", check.id) : Result<void>(),
+      check_text("the check's ID", check.id, 2 * limits::kMaxNameBytes),
+      check_text("the check's name", check.name, 2 * limits::kMaxNameBytes),
+      check_text("the service's ID", check.service_id, limits::kMaxNameBytes),
+      check_text("the check's notes", check.notes, kMaxNotesBytes), check_status(check.status, check.output),
+      check_text("the check's target", check.probe.target, kMaxTargetBytes),
+      check_text("the client's address", check.probe.origin, limits::kMaxAddressBytes),
+      check_text("the TLS server name", check.probe.server_name, limits::kMaxAddressBytes),
+      check_texts("headers", check.probe.headers, kMaxProbeHeaders, limits::kMaxMetadataBytes));
 }
 
 Result<void> check_key(const catalog::Key& key) {
-  return all_of(check_node_name(key.first), check_text("the ID", key.second, 2 * limits::kMaxNameBytes));
+  return first_error(check_node_name(key.first), check_text("the ID", key.second, 2 * limits::kMaxNameBytes));
 }
 
 Result<void> check_edit(const catalog::Register& edit) {
   Result<void> valid =
-      all_of(edit.node.address.empty() ? check_node_name(edit.node.name) : check_record(edit.node),
-             check_count("the registration", edit.service.size(), "services", 1),
-             check_count("the registration", edit.checks.size(), "checks", catalog::kMaxChecks));
+      first_error(edit.node.address.empty() ? check_node_name(edit.node.name) : check_record(edit.node),
+                  check_count("the registration", edit.service.size(), "services", 1),
+                  check_count("the registration", edit.checks.size(), "checks", catalog::kMaxChecks));
   if (valid && !edit.service.empty()) valid = check_record(edit.service.front(), edit.node.name);
   std::set<std::string_view> ids;
   for (const catalog::Check& check : edit.checks) {
@@ -125,23 +125,23 @@ Result<void> check_edit(const catalog::Register& edit) {
 }
 
 Result<void> check_edit(const catalog::Deregister& edit) {
-  return all_of(check_key({edit.node, edit.service_id}), check_key({edit.node, edit.check_id}));
+  return first_error(check_key({edit.node, edit.service_id}), check_key({edit.node, edit.check_id}));
 }
 
 Result<void> check_edit(const catalog::ReportTtl& edit) {
-  return all_of(check_key(edit.check), check_status(edit.status, edit.output));
+  return first_error(check_key(edit.check), check_status(edit.status, edit.output));
 }
 
 Result<void> check_edit(const catalog::Maintain& edit) {
-  return all_of(check_record(edit.node), check_key({edit.node.name, edit.service_id}),
-                check_text("the reason", edit.reason, kMaxNotesBytes));
+  return first_error(check_record(edit.node), check_key({edit.node.name, edit.service_id}),
+                     check_text("the reason", edit.reason, kMaxNotesBytes));
 }
 
 Result<void> check_edit(const catalog::ReportProbes& edit) {
   Result<void> valid =
       check_count("the report", edit.results.size(), "results", catalog::ReportProbes::kMaxResults);
   for (const catalog::ProbeResult& result : edit.results) {
-    if (valid) valid = all_of(check_key(result.check), check_status(result.status, result.output));
+    if (valid) valid = first_error(check_key(result.check), check_status(result.status, result.output));
   }
   return valid;
 }
@@ -241,12 +241,13 @@ Reply OperationTraits<ChangeCatalog>::apply(const ChangeCatalog& change, Tables&
 Result<void> OperationTraits<CreateSession>::validate(const CreateSession& create) {
   const catalog::Session& session = create.session;
   if (session.lock_delay.count() < 0) return fail(Errc::kInvalidArgument, "the lock delay is negative");
-  return all_of(OperationTraits<GrantLease>::validate({create.lease_ttl}), check_node_name(session.node),
-                check_text("the session's name", session.name, limits::kMaxNameBytes),
-                check_text("the session's TTL", session.ttl, limits::kMaxNameBytes),
-                check_texts("checks", session.node_checks, catalog::kMaxChecks, 2 * limits::kMaxNameBytes),
-                check_texts("checks", session.service_checks, catalog::kMaxChecks, 2 * limits::kMaxNameBytes),
-                create.agent_address.empty() ? Result<void>() : check_host(create.agent_address));
+  return first_error(
+      OperationTraits<GrantLease>::validate({create.lease_ttl}), check_node_name(session.node),
+      check_text("the session's name", session.name, limits::kMaxNameBytes),
+      check_text("the session's TTL", session.ttl, limits::kMaxNameBytes),
+      check_texts("checks", session.node_checks, catalog::kMaxChecks, 2 * limits::kMaxNameBytes),
+      check_texts("checks", session.service_checks, catalog::kMaxChecks, 2 * limits::kMaxNameBytes),
+      create.agent_address.empty() ? Result<void>() : check_host(create.agent_address));
 }
 
 Reply OperationTraits<CreateSession>::apply(const CreateSession& create, Tables& tables) {

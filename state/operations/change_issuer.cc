@@ -17,17 +17,19 @@ Result<void> check_issuer_settings(const SetIssuer& set) {
                 "the URL and the audience must not start or end with a space or a line ending");
   if (set.overlap < milliseconds(0) || set.overlap > limits::kMaxKeyOverlap)
     return fail(Errc::kInvalidArgument, "the overlap of an issuer's keys must be at most 366 days");
-  return all_of(check_name("the issuer's name", set.name), check_name("the issuer's URL", set.issuer.url),
-                check_name("the audience", set.issuer.audience));
+  return first_error(check_name("the issuer's name", set.name),
+                     check_name("the issuer's URL", set.issuer.url),
+                     check_name("the audience", set.issuer.audience));
 }
 
 Result<void> OperationTraits<SetIssuer>::validate(const SetIssuer& set) {
-  Result<void> valid = all_of(check_issuer_settings(set), check_count("the key set", set.issuer.keys.size(),
-                                                                      "keys", limits::kMaxIssuerKeys));
+  Result<void> valid =
+      first_error(check_issuer_settings(set),
+                  check_count("the key set", set.issuer.keys.size(), "keys", limits::kMaxIssuerKeys));
   for (const auth::IssuerKey& key : set.issuer.keys) {
     if (!valid) break;
-    valid = all_of(check_text("a key's ID", key.id, limits::kMaxIssuerKeyIdBytes),
-                   check_text("a public key", key.jwk, limits::kMaxIssuerKeyBytes));
+    valid = first_error(check_text("a key's ID", key.id, limits::kMaxIssuerKeyIdBytes),
+                        check_text("a public key", key.jwk, limits::kMaxIssuerKeyBytes));
   }
   return valid;
 }

@@ -55,8 +55,8 @@ template <>
 struct OperationTraits<RemoveIssuer> {
   static std::uint16_t level_of(const RemoveIssuer&) { return level::kIssuers; }
   static Result<void> validate(const RemoveIssuer& remove) {
-    return all_of(check_name("the issuer's name", remove.name),
-                  check_text("the key's ID", remove.key_id, limits::kMaxIssuerKeyIdBytes));
+    return first_error(check_name("the issuer's name", remove.name),
+                       check_text("the key's ID", remove.key_id, limits::kMaxIssuerKeyIdBytes));
   }
   static void add_uses(const RemoveIssuer&, Uses& uses) { uses.cluster(How::kAdminister); }
 

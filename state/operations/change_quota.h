@@ -26,7 +26,7 @@ struct OperationTraits<SetQuota> {
   static Result<void> validate(const SetQuota& set) {
     if (std::ranges::any_of(set.name, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; }))
       return fail(Errc::kInvalidArgument, "the quota's name must not contain control characters");
-    return all_of(check_name("the quota's name", set.name), check_quota(set.quota));
+    return first_error(check_name("the quota's name", set.name), check_quota(set.quota));
   }
 
   static void add_uses(const SetQuota&, Uses& uses) { uses.cluster(How::kAdminister); }

@@ -19,7 +19,7 @@ template <>
 struct OperationTraits<SetRule> {
   static std::uint16_t level_of(const SetRule&) { return level::kRules; }
   static Result<void> validate(const SetRule& set) {
-    return all_of(config::check_rule_scope(set.scope), config::check_rule(set.rule));
+    return first_error(config::check_rule_scope(set.scope), config::check_rule(set.rule));
   }
   static void add_uses(const SetRule& set, Uses& uses) { uses.keys(How::kAdminister, set.scope); }
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "base/text.h"
+#include "base/unicode.h"
 
 namespace holdfast::state {
 

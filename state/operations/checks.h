@@ -23,11 +23,11 @@ Result<void> check_address(std::string_view address);
 /// There is one; whether it is live is seen when the command is applied.
 Result<void> check_lease(std::string_view what, LeaseId lease);
 
-/// Returns: the first that failed, if one did.
+/// Returns: the first result that is an error, or success.
 template <typename... Rest>
-Result<void> all_of(Result<void> first, Rest... rest) {
+Result<void> first_error(Result<void> first, Rest... rest) {
   if constexpr (sizeof...(rest) > 0) {
-    if (first) return all_of(std::move(rest)...);
+    if (first) return first_error(std::move(rest)...);
   }
   return first;
 }

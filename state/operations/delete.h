@@ -23,8 +23,8 @@ struct OperationTraits<config::Delete> {
       return fail(Errc::kInvalidArgument,
                   "an expected revision can be used only with one key, not with a range");
     }
-    return all_of(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
-                  check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
+    return first_error(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
+                       check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
   }
   static void add_uses(const config::Delete& remove, Uses& uses) { uses.keys(How::kWrite, remove.range); }
 

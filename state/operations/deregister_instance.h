@@ -19,8 +19,8 @@ struct OperationTraits<DeregisterInstance> {
   static std::uint16_t level_of(const DeregisterInstance&) { return level::kFirst; }
 
   static Result<void> validate(const DeregisterInstance& wish) {
-    return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id),
-                  check_sequence(wish.sequence, wish.lease));
+    return first_error(check_name("the service's name", wish.service),
+                       check_name("the instance's id", wish.id), check_sequence(wish.sequence, wish.lease));
   }
   static void add_uses(const DeregisterInstance& request, Uses& uses) {
     uses.names(How::kWrite, What::kServices, request.service);

@@ -10,7 +10,8 @@ struct OperationTraits<lock::Downgrade> {
   static std::uint16_t level_of(const lock::Downgrade&) { return level::kLockNesting; }
 
   static Result<void> validate(const lock::Downgrade& downgrade) {
-    return all_of(check_name("the lock's name", downgrade.lock), check_lease("a downgrade", downgrade.lease));
+    return first_error(check_name("the lock's name", downgrade.lock),
+                       check_lease("a downgrade", downgrade.lease));
   }
   static void add_uses(const lock::Downgrade& downgrade, Uses& uses) {
     uses.names(How::kWrite, What::kLocks, downgrade.lock);

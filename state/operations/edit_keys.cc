@@ -166,8 +166,8 @@ Result<void> OperationTraits<EditKeys>::validate(const EditKeys& edit) {
     if (one.key.empty() && !one.is_tree()) return fail(Errc::kInvalidArgument, "the key is empty");
     if (Result<void> fits = check_size("the key", one.key.size(), limits::kMaxKeyBytes); !fits) return fits;
   }
-  return all_of(check_count("the transaction", edit.edits.size(), "operations", EditKeys::kMaxEdits),
-                check_size("the transaction", content_bytes(edit), limits::kMostRequestBytes));
+  return first_error(check_count("the transaction", edit.edits.size(), "operations", EditKeys::kMaxEdits),
+                     check_size("the transaction", content_bytes(edit), limits::kMostRequestBytes));
 }
 
 Reply OperationTraits<EditKeys>::apply(const EditKeys& edit, Tables& tables) {

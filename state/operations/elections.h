@@ -23,8 +23,8 @@ struct OperationTraits<Proclaim> {
   }
 
   static Result<void> validate(const Proclaim& proclaim) {
-    return all_of(check_name("the election's name", proclaim.lock),
-                  check_text("the leader's value", proclaim.value, lock::kMaxValueBytes));
+    return first_error(check_name("the election's name", proclaim.lock),
+                       check_text("the leader's value", proclaim.value, lock::kMaxValueBytes));
   }
   static void add_uses(const Proclaim& proclaim, Uses& uses) {
     uses.names(How::kWrite, What::kLocks, proclaim.lock);
@@ -70,8 +70,8 @@ struct OperationTraits<AskToResign> {
   static std::uint16_t level_of(const AskToResign&) { return level::kLockModes; }
 
   static Result<void> validate(const AskToResign& ask) {
-    return all_of(check_name("the election's name", ask.lock),
-                  check_text("the successor's name", ask.successor, lock::kMaxValueBytes));
+    return first_error(check_name("the election's name", ask.lock),
+                       check_text("the successor's name", ask.successor, lock::kMaxValueBytes));
   }
   static void add_uses(const AskToResign& ask, Uses& uses) {
     uses.names(How::kWrite, What::kLocks, ask.lock);

@@ -25,9 +25,9 @@ struct OperationTraits<MarkInstance> {
     if (mark.health > registry::Health::kCritical) {
       return fail(Errc::kInvalidArgument, "the health must be passing, warning or critical");
     }
-    return all_of(check_name("the service's name", mark.service), check_name("the instance's id", mark.id),
-                  check_text("the note", mark.note, limits::kMaxNameBytes),
-                  check_sequence(mark.sequence, mark.lease));
+    return first_error(
+        check_name("the service's name", mark.service), check_name("the instance's id", mark.id),
+        check_text("the note", mark.note, limits::kMaxNameBytes), check_sequence(mark.sequence, mark.lease));
   }
   static void add_uses(const MarkInstance& mark, Uses& uses) {
     uses.names(How::kWrite, What::kServices, mark.service);

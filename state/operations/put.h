@@ -16,7 +16,7 @@ struct OperationTraits<config::Put> {
 
   static Result<void> validate(const config::Put& put) {
     if (put.key.empty()) return fail(Errc::kInvalidArgument, "the key is empty");
-    return all_of(
+    return first_error(
         check_size("the key", put.key.size(), limits::kMaxKeyBytes),
         check_size("the key with its value", put.key.size() + put.value.size(), limits::kMostRequestBytes));
   }

@@ -38,10 +38,10 @@ struct OperationTraits<RecordCluster> {
 
   static Result<void> validate(const RecordCluster& record) {
     Result<void> valid =
-        all_of(check_count("the cluster", record.members.size(), "members", RecordCluster::kMaxMembers),
-               check_text("the leader's name", record.new_leader, limits::kMaxNameBytes),
-               check_text("the reason", record.election_reason, timeline::Timeline::kMaxTextBytes),
-               check_text("the user's name", record.user, limits::kMaxNameBytes));
+        first_error(check_count("the cluster", record.members.size(), "members", RecordCluster::kMaxMembers),
+                    check_text("the leader's name", record.new_leader, limits::kMaxNameBytes),
+                    check_text("the reason", record.election_reason, timeline::Timeline::kMaxTextBytes),
+                    check_text("the user's name", record.user, limits::kMaxNameBytes));
     for (const auto& [id, member] : record.members) {
       if (valid) valid = check_text("the member's name", member.name, limits::kMaxNameBytes);
     }

@@ -43,11 +43,12 @@ struct OperationTraits<RecordMember> {
   }
   static Result<void> validate(const RecordMember& record) {
     if (!is_report(record.type)) return fail(Errc::kInvalidArgument, "a member cannot report this event");
-    return all_of(record.is_rejection() ? Result<void>() : check_name("the member's name", record.member),
-                  check_size("the prefix", record.prefix.size(), timeline::Timeline::kMaxTextBytes),
-                  check_name("the ID", record.id),
-                  check_text("the detail", record.detail, timeline::Timeline::kMaxTextBytes),
-                  check_text("the reason", record.reason, timeline::Timeline::kMaxTextBytes));
+    return first_error(
+        record.is_rejection() ? Result<void>() : check_name("the member's name", record.member),
+        check_size("the prefix", record.prefix.size(), timeline::Timeline::kMaxTextBytes),
+        check_name("the ID", record.id),
+        check_text("the detail", record.detail, timeline::Timeline::kMaxTextBytes),
+        check_text("the reason", record.reason, timeline::Timeline::kMaxTextBytes));
   }
   static void add_uses(const RecordMember&, Uses& uses) { uses.cluster(How::kAdminister); }
 

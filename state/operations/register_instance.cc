@@ -27,8 +27,8 @@ Result<void> check_metadata(const registry::Instance& instance) {
   for (const auto& [key, value] : instance.metadata) {
     if (!valid) return valid;
     if (key.empty()) return fail(Errc::kInvalidArgument, "a metadata key is empty");
-    valid = all_of(check_text("a metadata key", key, kMaxMetadataBytes),
-                   check_text("a metadata value", value, kMaxMetadataBytes));
+    valid = first_error(check_text("a metadata key", key, kMaxMetadataBytes),
+                        check_text("a metadata value", value, kMaxMetadataBytes));
   }
   return valid;
 }
@@ -84,7 +84,7 @@ Result<void> check_health_check(const registry::Instance& instance) {
   if ((check.kind == Kind::kTcp || check.kind == Kind::kHttp) && check.port.empty() && instance.port == 0) {
     return fail(Errc::kInvalidArgument, "the check has no port to connect to; give the instance a port");
   }
-  return all_of(
+  return first_error(
       check_path(check), check_span("the check's interval", check.interval, kShortestInterval),
       check_span("the check's timeout", check.timeout, milliseconds(1)),
       check_span("the time before a critical instance is removed", check.remove_after, kShortestInterval),
@@ -121,13 +121,14 @@ Result<void> OperationTraits<RegisterInstance>::validate(const RegisterInstance&
   if (instance.health > registry::Health::kCritical) {
     return fail(Errc::kInvalidArgument, "the instance's health is unknown");
   }
-  return all_of(check_name("the service's name", wish.service), check_name("the instance's id", instance.id),
-                check_address(instance.address), check_instance_address(instance.address),
-                check_tags(instance), check_metadata(instance), check_ownership(wish), check_ports(instance),
-                check_text("the zone", instance.zone, kMaxNameBytes),
-                check_text("the version", instance.version, kMaxNameBytes),
-                check_text("the note", instance.note, kMaxNameBytes), check_health_check(instance),
-                check_sequence(wish.sequence, instance.lease));
+  return first_error(check_name("the service's name", wish.service),
+                     check_name("the instance's id", instance.id), check_address(instance.address),
+                     check_instance_address(instance.address), check_tags(instance), check_metadata(instance),
+                     check_ownership(wish), check_ports(instance),
+                     check_text("the zone", instance.zone, kMaxNameBytes),
+                     check_text("the version", instance.version, kMaxNameBytes),
+                     check_text("the note", instance.note, kMaxNameBytes), check_health_check(instance),
+                     check_sequence(wish.sequence, instance.lease));
 }
 
 Result<void> OperationTraits<RegisterInstance>::check_return(const RegisterInstance& wish,

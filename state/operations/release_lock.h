@@ -21,8 +21,8 @@ struct OperationTraits<ReleaseLock> {
   }
 
   static Result<void> validate(const ReleaseLock& release) {
-    return all_of(check_name("the lock's name", release.lock),
-                  check_text("the successor's name", release.successor, lock::kMaxValueBytes));
+    return first_error(check_name("the lock's name", release.lock),
+                       check_text("the successor's name", release.successor, lock::kMaxValueBytes));
   }
   static void add_uses(const ReleaseLock& release, Uses& uses) {
     uses.names(How::kWrite, What::kLocks, release.lock);

@@ -21,8 +21,9 @@ struct OperationTraits<SetMaintenance> {
   static std::uint16_t level_of(const SetMaintenance&) { return level::kSecondRelease; }
 
   static Result<void> validate(const SetMaintenance& wish) {
-    return all_of(check_name("the service's name", wish.service), check_name("the instance's id", wish.id),
-                  check_text("the reason", wish.reason, limits::kMaxNameBytes));
+    return first_error(check_name("the service's name", wish.service),
+                       check_name("the instance's id", wish.id),
+                       check_text("the reason", wish.reason, limits::kMaxNameBytes));
   }
   static void add_uses(const SetMaintenance& request, Uses& uses) {
     uses.names(How::kWrite, What::kServices, request.service);

@@ -33,13 +33,13 @@ struct RevokeToken {
   bool may_have_ended = false;  ///< an unknown ID is recorded too, which ends the watches of that token
 };
 
-inline tl::unexpected<Error> wrong_password() {
+inline std::unexpected<Error> wrong_password() {
   return fail(Errc::kWrongPassword, "invalid user name or password");
 }
-inline tl::unexpected<Error> auth_off() {
+inline std::unexpected<Error> auth_off() {
   return fail(Errc::kAuthOff, "authentication is not enabled, so there is no need to log in");
 }
-inline tl::unexpected<Error> outdated_verification() {
+inline std::unexpected<Error> outdated_verification() {
   return fail(Errc::kUnavailable, "the issuer or the user changed while the JWT was verified; try again");
 }
 

@@ -52,7 +52,7 @@ class DeletedSoFar {
   std::optional<DeletedKeys> other_;     // of those by another step than that, the one that ends last
 };
 
-tl::unexpected<Error> changed_twice(std::string_view key, const char* how) {
+std::unexpected<Error> changed_twice(std::string_view key, const char* how) {
   return fail(Errc::kInvalidArgument, "the transaction " + std::string(how) + " key \"" + std::string(key) +
                                           "\"; it can change a key once");
 }
@@ -150,8 +150,8 @@ Result<void> check_extent(const Transaction& transaction, std::size_t depth, std
 
 Result<void> check_range(const config::KeyRange& range) {
   if (range.is_one_key() && range.begin.empty()) return fail(Errc::kInvalidArgument, "the key is empty");
-  return all_of(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
-                check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
+  return first_error(check_size("the key", range.begin.size(), limits::kMaxKeyBytes),
+                     check_size("the end of the range", range.end.size(), limits::kMaxKeyBytes + 1));
 }
 
 Result<void> check(const Compare& compare) {

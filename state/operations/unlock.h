@@ -26,9 +26,9 @@ struct OperationTraits<lock::Unlock> {
   static std::uint16_t level_of(const lock::Unlock&) { return level::kLockModes; }
 
   static Result<void> validate(const lock::Unlock& unlock) {
-    return all_of(check_name("the lock's name", unlock.lock),
-                  check_text("the operator's label", unlock.eviction.by, limits::kMaxNameBytes),
-                  check_text("the reason", unlock.eviction.why, limits::kMaxNameBytes));
+    return first_error(check_name("the lock's name", unlock.lock),
+                       check_text("the operator's label", unlock.eviction.by, limits::kMaxNameBytes),
+                       check_text("the reason", unlock.eviction.why, limits::kMaxNameBytes));
   }
   static void add_uses(const lock::Unlock& unlock, Uses& uses) {
     uses.names(How::kAdminister, What::kLocks, unlock.lock);

@@ -34,6 +34,10 @@ TEST_CASE("a secret is the first line of its file, with its spaces") {
   const std::string longest(limits::kMaxJwtBytes, 'x');
   CHECK(secret_in(longest + "\n").value() == longest);
   CHECK(secret_in("\xEF\xBB\xBF" + longest + "\r\n").value() == longest);
+  std::string utf16 = "\xFF\xFE";
+  for (const char letter : longest) utf16 += {letter, '\0'};
+  CHECK(secret_in(utf16).value() == longest);
+  CHECK_FALSE(secret_in(utf16 + utf16 + utf16));
 }
 
 TEST_CASE("a file that has no secret is refused by its name, and nothing of it is shown") {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/unicode.h"
 #include "tests/catch.h"
 
 namespace holdfast {

@@ -168,7 +168,9 @@ class Logins(unittest.TestCase):
             self.assertEqual(self.whoami("--token-file", cluster.file("saved", form.format(f" {token} "))), "ana")
         with cluster.password_file("ana").open() as piped:
             self.assertEqual(self.whoami("--user", "ana", "--password-file", "-", stdin=piped), "ana")
-        for content, says in ((b"", b"first line"), (password_of("ana").encode("utf-16"), b"UTF-8")):
+        (cluster.dir / "saved").write_text(password_of("ana") + "\r\n", encoding="utf-16")
+        self.assertEqual(self.whoami("--user", "ana", "--password-file", cluster.dir / "saved"), "ana")
+        for content, says in ((b"", b"first line"), (password_of("ana").encode("utf-16-le"), b"UTF-8")):
             (cluster.dir / "saved").write_bytes(content)
             done = cluster.run("--user", "ana", "--password-file", cluster.dir / "saved", "whoami")
             self.assertEqual((done.status, says in done.err), (2, True), done)

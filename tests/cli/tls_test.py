@@ -36,8 +36,9 @@ class Tls(unittest.TestCase):
         self.assertEqual(self.ok("holdfast", *[f"--{name}={self.web}/{name}.pem" for name in files], "get", "k"), "v\n")
         self.assertEqual(self.ok("holdfast", "get", "k", HOLDFAST_CERTS=self.web), "v\n")
         options = self.cluster.dir / "options.toml"
-        options.write_text(f"certs = '{self.web}'\n", encoding="utf-8")
-        self.assertEqual(self.ok("holdfast", "--config", options, "get", "k"), "v\n")
+        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+            options.write_text(f"certs = '{self.web}'\r\n", encoding=encoding)
+            self.assertEqual(self.ok("holdfast", "--config", options, "get", "k"), "v\n")
 
     def test_a_command_under_a_lock_or_registration_reaches_the_same_cluster(self):
         script = 'cd / && holdfast put inside "$HOLDFAST_LEASE"'

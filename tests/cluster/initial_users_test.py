@@ -142,12 +142,12 @@ class NewCluster(UsersCase):
         cluster = WithUsers(members=1)
         self.addCleanup(cluster.close)
         good = cluster.password_file("root")
-        (cluster.dir / "utf-16").write_text("open sesame", encoding="utf-16")
+        (cluster.dir / "no-mark").write_text("open sesame", encoding="utf-16-le")
         root = ("--root-password-file", good)
         for options, message in (
                 (("--root-password-file", cluster.dir / "missing"), "No such file"),
                 (("--root-password-file", cluster.file("empty", "\n")), "must be 1 to"),
-                (("--root-password-file", cluster.dir / "utf-16"), "save it as UTF-8"),
+                (("--root-password-file", cluster.dir / "no-mark"), "save it as UTF-8"),
                 ((*root, "--operator-user", "resize"), "must be set together"),
                 ((*root, "--operator-user", "root", "--operator-password-file", good), "another name than root"),
                 (("--operator-user", "resize", "--operator-password-file", good), "requires --root-password-file"),

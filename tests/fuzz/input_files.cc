@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/unicode.h"
 #include "cli/keys/import_file.h"
 #include "cli/render/template.h"
 #include "tests/fuzz/targets.h"

@@ -12,7 +12,7 @@ holdfast_test(rpc REAL_TIME EXCLUDE cluster.cc stall_free_clock.cc PRECOMPILED t
 add_subdirectory(dns)
 add_subdirectory(etcd)
 add_subdirectory(http)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC takes the result of a lookup for a reference to its temporary key.
   target_compile_options(test_rpc PRIVATE -Wno-dangling-reference)
 endif()

@@ -42,7 +42,7 @@ class NoSnapshots final : public node::SnapshotStore {
   }
 
  private:
-  static tl::unexpected<Error> refused() {
+  static std::unexpected<Error> refused() {
     return fail(Errc::kStorage, "there is no place for a checkpoint");
   }
 };

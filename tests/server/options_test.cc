@@ -281,6 +281,15 @@ TEST_CASE("what is wrong is named where it was given") {
   }
 }
 
+TEST_CASE("an options file can be saved as UTF-16") {
+  std::string content = "\xFF\xFE";
+  for (const char letter : std::string("data-dir = 'saved'\r\n")) content += {letter, '\0'};
+  const Scratch scratch;
+  const auto parsed = parse({"--config", scratch.write("utf16.toml", content)});
+  REQUIRE(parsed);
+  CHECK(parsed->options.data_dir == "saved");
+}
+
 TEST_CASE("an empty options file says nothing") {
   const Scratch scratch;
   const auto parsed = parse({"--config", scratch.write("empty.toml", "")});

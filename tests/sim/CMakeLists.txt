@@ -44,8 +44,8 @@ holdfast_use_precompiled(holdfast_seeded standard)
 target_compile_definitions(holdfast_seeded PUBLIC HOLDFAST_SEEDED_BUGS PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 target_compile_options(holdfast_seeded PRIVATE $<$<CONFIG:Release>:-O1>)
 target_include_directories(holdfast_seeded PUBLIC ${top})
-target_link_libraries(holdfast_seeded PUBLIC holdfast_schema tl::expected SQLite3::SQLite3 Threads::Threads
-                      PRIVATE OpenSSL::Crypto holdfast_warnings)
+target_link_libraries(holdfast_seeded PUBLIC holdfast_schema SQLite3::SQLite3 Threads::Threads
+                      PRIVATE OpenSSL::Crypto holdfast_utf8 holdfast_warnings)
 holdfast_simulator(-seeded holdfast_seeded)
 
 add_executable(test_seeded_bugs cases/seeded_bugs_test.cc)

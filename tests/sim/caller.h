@@ -10,6 +10,7 @@
 #include "client/session/endpoints.h"
 #include "client/session/retry.h"
 #include "state/command.h"
+#include "tests/sim/any_value.h"
 #include "tests/sim/clock.h"
 #include "tests/sim/member.h"
 #include "tests/sim/network.h"
@@ -82,13 +83,13 @@ class Caller {
         },
         [done = std::move(done)](Answer answer) {
           if (!answer) return done(fail(answer.error()));
-          done(std::any_cast<T>(std::move(*answer)));
+          done(std::any_cast<T>(std::move(answer->content)));
         });
   }
 
  private:
   class Call;
-  using Answer = Result<std::any>;
+  using Answer = Result<AnyValue>;
   using SendAny = std::function<void(const Attempt&, Callback<void(Answer)>)>;
 
   void run(Request request, SendAny send, std::function<void(Answer)> done);

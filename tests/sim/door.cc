@@ -6,8 +6,8 @@
 namespace holdfast::sim {
 
 void enter(const Surroundings& world, Member& member, Duration timeout,
-           std::function<void(node::Node&, Callback<void(Result<std::any>)>)> work,
-           Callback<void(Result<std::any>)> answered) {
+           std::function<void(node::Node&, Callback<void(Result<AnyValue>)>)> work,
+           Callback<void(Result<AnyValue>)> answered) {
   node::Node& node = *member.node();
   if (node.is_leader()) return work(node, std::move(answered));
   node.when_leader_known(timeout, [world, &member, work = std::move(work),
@@ -26,7 +26,7 @@ void enter(const Surroundings& world, Member& member, Duration timeout,
       other->run([world, &member, other, reachable, work = std::move(work),
                   answered = std::move(answered)]() mutable {
         work(*other->node(), [world, &member, reachable, incarnation = member.incarnation(),
-                              answered = std::move(answered)](Result<std::any> result) mutable {
+                              answered = std::move(answered)](Result<AnyValue> result) mutable {
           if (!reachable()) return;
           world.schedule.after(world.network.delay(), [&member, incarnation, result = std::move(result),
                                                        answered = std::move(answered)]() mutable {

@@ -1,10 +1,10 @@
 #pragma once
 
-#include <any>
 #include <functional>
 
 #include "base/callback.h"
 #include "base/result.h"
+#include "tests/sim/any_value.h"
 #include "tests/sim/caller.h"
 
 namespace holdfast::sim {
@@ -13,8 +13,8 @@ namespace holdfast::sim {
 /// hands the call on to it, once. `work` runs in the leader's process (or where the call came, if that says
 /// so itself). Nobody may ever answer.
 void enter(const Surroundings& world, Member& member, Duration timeout,
-           std::function<void(node::Node&, Callback<void(Result<std::any>)>)> work,
-           Callback<void(Result<std::any>)> answered);
+           std::function<void(node::Node&, Callback<void(Result<AnyValue>)>)> work,
+           Callback<void(Result<AnyValue>)> answered);
 
 /// Where calls are answered that are a matter of more than the node.
 Service& service_of(const Surroundings& world, const node::Node& node);

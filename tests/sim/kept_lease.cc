@@ -96,25 +96,25 @@ void KeptLease::send(LeaseId lease, Duration patience, Heard heard) {
   }
   // Whichever comes first: the answer or the end of patience.
   auto waits = std::make_shared<bool>(true);  // owners: the answer on its way and the timer
-  auto heard_once = [this, address = *address, waits, heard](Result<std::any> answer) {
+  auto heard_once = [this, address = *address, waits, heard](Result<AnyValue> answer) {
     if (!std::exchange(*waits, false)) return;
     if (!answer) {
       endpoints_.failed(address, answer.error().message, world_.clock.now());
       return heard(fail(answer.error()));
     }
     endpoints_.succeeded(address);
-    heard(std::any_cast<Kept>(*answer));
+    heard(std::any_cast<Kept>(answer->content));
   };
   world_.after(patience, [heard_once] { heard_once(fail(Errc::kUnknown, "no answer")); });
   Member& member = *world_.find(*address);
   if (world_.clock.now() < cut_off_until_ || world_.network.loses()) return;
-  auto work = [world = world_, lease, patience](node::Node& node, Callback<void(Result<std::any>)> done) {
+  auto work = [world = world_, lease, patience](node::Node& node, Callback<void(Result<AnyValue>)> done) {
     sim::keep_alive(world, node, patience, lease, [done = std::move(done)](Result<Kept> kept) mutable {
       if (!kept) return done(fail(kept.error()));
       done(std::any(*kept));
     });
   };
-  auto answered = [this, heard_once](Result<std::any> answer) {
+  auto answered = [this, heard_once](Result<AnyValue> answer) {
     if (world_.network.loses()) return;
     world_.schedule.after(world_.network.delay(), [heard_once, answer] { heard_once(answer); });
   };

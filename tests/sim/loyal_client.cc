@@ -41,7 +41,7 @@ void LoyalClient::choose() {
 
 /// Nobody waits for the answer: what it may be was said when it was given.
 void LoyalClient::read() {
-  auto work = [world = world_](node::Node& node, Callback<void(Result<std::any>)> done) {
+  auto work = [world = world_](node::Node& node, Callback<void(Result<AnyValue>)> done) {
     auto seen = [done = std::move(done)](Result<Revision> revision) mutable {
       if (!revision) return done(fail(revision.error()));
       done(std::any(*revision));
@@ -55,7 +55,7 @@ void LoyalClient::read() {
 
 void LoyalClient::keep_alive() {
   if (!lease_) return;
-  auto work = [world = world_, lease = lease_](node::Node& node, Callback<void(Result<std::any>)> done) {
+  auto work = [world = world_, lease = lease_](node::Node& node, Callback<void(Result<AnyValue>)> done) {
     auto kept = [done = std::move(done)](Result<Kept> answer) mutable {
       if (!answer) return done(fail(answer.error()));
       done(std::any(*answer));

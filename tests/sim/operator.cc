@@ -173,7 +173,7 @@ void Operator::change(Edit edit, int patience) {
   // Nobody may ever answer.
   world_.after(kOperatorPatience * 3 / 2,
                [this, attempt, edit] { answered(attempt, fail(Errc::kUnknown, "no answer"), edit, 0); });
-  auto work = [this, edit](node::Node& node, Callback<void(Result<std::any>)> done) mutable {
+  auto work = [this, edit](node::Node& node, Callback<void(Result<AnyValue>)> done) mutable {
     raft::Membership now = node.membership();
     now.outgoing_voters.clear();
     raft::Membership target = edit(now);
@@ -189,13 +189,13 @@ void Operator::change(Edit edit, int patience) {
   };
   door->run([this, door, work, attempt, edit, patience] {
     enter(world_, *door, kOperatorPatience, work,
-          [this, attempt, edit, patience](const Result<std::any>& answer) {
+          [this, attempt, edit, patience](const Result<AnyValue>& answer) {
             answered(attempt, answer, edit, patience);
           });
   });
 }
 
-void Operator::answered(std::uint64_t attempt, const Result<std::any>& answer, const Edit& edit,
+void Operator::answered(std::uint64_t attempt, const Result<AnyValue>& answer, const Edit& edit,
                         int patience) {
   if (attempt != attempt_) return;
   ++attempt_;
@@ -241,16 +241,16 @@ void Operator::repair(Member& member, const raft::Membership& now) {
 void Operator::join(Member& member) {
   Member* door = somebody();
   if (!door) return;
-  auto work = [](node::Node& node, Callback<void(Result<std::any>)> done) {
+  auto work = [](node::Node& node, Callback<void(Result<AnyValue>)> done) {
     node.linearizable_read(kOperatorPatience, [&node, done = std::move(done)](Result<void> ready) mutable {
       if (!ready) return done(fail(ready.error()));
       done(std::any(node.membership()));
     });
   };
   door->run([this, door, work, &member] {
-    enter(world_, *door, kOperatorPatience, work, [&member](const Result<std::any>& answer) {
+    enter(world_, *door, kOperatorPatience, work, [&member](const Result<AnyValue>& answer) {
       if (!answer || member.has_identity()) return;
-      auto cluster = std::any_cast<raft::Membership>(*answer);
+      auto cluster = std::any_cast<raft::Membership>(answer->content);
       const raft::Member* awaited = find(cluster, member.id());
       if (!awaited || !awaited->data_id.empty()) return;
       // Whom to talk to; those who leave too.

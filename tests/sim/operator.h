@@ -4,6 +4,7 @@
 
 #include "base/random.h"
 #include "tests/sim/actors.h"
+#include "tests/sim/any_value.h"
 #include "tests/sim/roster.h"
 
 namespace holdfast::sim {
@@ -47,7 +48,7 @@ class Operator final : public Actor {
 
   /// Asks any member, which hands it to the leader; asks again while another change is open.
   void change(Edit edit, int patience = 5);
-  void answered(std::uint64_t attempt, const Result<std::any>& answer, const Edit& edit, int patience);
+  void answered(std::uint64_t attempt, const Result<AnyValue>& answer, const Edit& edit, int patience);
 
   void look_after();
   void repair(Member& member, const raft::Membership& now);

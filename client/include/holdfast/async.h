@@ -28,8 +28,6 @@ inline namespace with_asio {
 /// A handler runs on its associated executor, by default `executor`, and never inside the initiating call.
 /// The executor's context must be running, and must outlive the operations: destroy the Client first.
 /// An argument that is passed by reference must exist until its operation has started. Thread: any.
-///
-/// GCC 12 miscompiles braced lists, even {}, inside a co_await expression. Pass a variable or LockOptions().
 class AsyncClient {
  public:
   using executor_type = program_asio::any_io_executor;

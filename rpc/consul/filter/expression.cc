@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "rpc/consul/filter/literals.h"
 
 namespace holdfast::rpc::consul::filtering {
@@ -139,12 +140,12 @@ class Parser {
     return is_found;
   }
 
-  static tl::unexpected<Error> invalid(std::size_t position, const std::string& problem) {
+  static std::unexpected<Error> invalid(std::size_t position, const std::string& problem) {
     return fail(Errc::kInvalidArgument,
                 "invalid filter at byte " + std::to_string(position + 1) + ": " + problem);
   }
 
-  tl::unexpected<Error> expected(const std::string& what) const {
+  std::unexpected<Error> expected(const std::string& what) const {
     const std::string found =
         at_ == text_.size() ? "the end" : "'" + abbreviated(text_.substr(at_), 24) + "'";
     return invalid(at_, "expected " + what + ", but found " + found);

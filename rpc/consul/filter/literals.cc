@@ -3,6 +3,8 @@
 #include <charconv>
 #include <limits>
 
+#include "base/unicode.h"
+
 namespace holdfast::rpc::consul::filtering {
 
 namespace {
@@ -12,15 +14,6 @@ std::optional<std::uint64_t> parse_digits(std::string_view digits, int base) {
   const char* end = digits.data() + digits.size();
   const auto parsed = std::from_chars(digits.data(), end, number, base);
   return parsed.ec == std::errc() && parsed.ptr == end ? std::optional(number) : std::nullopt;
-}
-
-bool append_code_point(std::uint64_t code, std::string& out) {
-  if (code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF)) return false;
-  const int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>((more == 0 ? 0 : 0xFF80 >> more) | (code >> (6 * more)));
-  for (int shift = 6 * (more - 1); shift >= 0; shift -= 6)
-    out += static_cast<char>(0x80 | ((code >> shift) & 0x3F));
-  return true;
 }
 
 /// `text` starts after the backslash. Returns: the length of the escape sequence, or 0 if it is invalid.
@@ -38,7 +31,7 @@ std::size_t append_escape(std::string_view text, std::string& out) {
   const auto code =
       is_hex ? parse_digits(text.substr(1, length - 1), 16) : parse_digits(text.substr(0, length), 8);
   if (!code) return 0;
-  if (is_unicode) return append_code_point(*code, out) ? length : 0;
+  if (is_unicode) return append_code_point(out, static_cast<std::uint32_t>(*code)) ? length : 0;
   out += static_cast<char>(*code);
   return *code <= 0xFF ? length : 0;
 }

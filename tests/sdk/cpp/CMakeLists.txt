@@ -8,8 +8,7 @@ target_include_directories(test_sdk_cpp SYSTEM PRIVATE ${HOLDFAST_ASIO_INCLUDE})
 target_compile_definitions(test_sdk_cpp PRIVATE ASIO_SEPARATE_COMPILATION ASIO_DISABLE_EPOLL ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)
 target_link_libraries(test_sdk_cpp PRIVATE holdfast::client holdfast_catch holdfast_warnings)
 target_include_directories(test_sdk_cpp PRIVATE ${PROJECT_SOURCE_DIR})
-# Clang 14 cannot compile coroutines with the sanitizer for function types.
-target_compile_options(test_sdk_cpp PRIVATE ${HOLDFAST_UNOPTIMIZED} $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize=function>)
+target_compile_options(test_sdk_cpp PRIVATE ${HOLDFAST_UNOPTIMIZED})
 add_test(NAME "sdk: C++ against a real member" COMMAND test_sdk_cpp)
 add_test(NAME "sdk: the C++ archive exports no asio symbol"
          COMMAND ${CMAKE_COMMAND} -DARCHIVE=$<TARGET_FILE:holdfast_sdk> -DNM=${CMAKE_NM} -P ${CMAKE_CURRENT_SOURCE_DIR}/symbols.cmake)
