@@ -1,4 +1,5 @@
 #include "tls/pem_file.h"
+#include "tls/pem.h"
 
 #include <openssl/pem.h>
 #include <openssl/pkcs7.h>
@@ -32,6 +33,12 @@ std::string utf16(const std::string& text, bool big_endian) {
   std::string wide;
   for (const char c : text) wide += big_endian ? std::string{'\0', c} : std::string{c, '\0'};
   return wide;
+}
+
+std::string content_of(BIO& buffer) {
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(&buffer, &data);
+  return {data, static_cast<std::size_t>(size)};
 }
 
 class PemFile {
@@ -69,43 +76,34 @@ TEST_CASE_METHOD(PemFile, "a PEM file reads the same however it was saved") {
   CHECK(read("\xEF\xBB\xBF" + clean) == clean);
   CHECK(read("\xFF\xFE" + utf16(clean, false)) == clean);
   CHECK(read("\xFE\xFF" + utf16(clean, true)) == clean);
-  CHECK(read(utf16(clean, false)) == clean);
   CHECK(read(replaced(clean, "\n", "\r\n")) == clean);
   CHECK(read(replaced(clean, "\n", "\r")) == clean);
-  CHECK(read(replaced(clean, "\n", "\n\n")) == clean);
+  CHECK(read(replaced(clean, "\n", " \t\n")) == clean);
   CHECK(read(clean.substr(0, clean.size() - 1)) == clean);
   CHECK(read("Subject: n1\nfrom the authority \xE2\x80\x93\n" + clean + "\n-- \nRegards\n") == clean);
-  CHECK(read("    " + replaced(clean, "\n", "  \n    ")) == clean);
-  CHECK(read("> " + replaced(clean, "\n", "\n> ")) == clean);
-  CHECK(read("\xC2\xA0" + replaced(clean, "\n", "\n\xC2\xA0")) == clean);
-  CHECK(read("\"" + replaced(clean, "\n", "\",\n\"") + "\"") == clean);
-  CHECK(read("{\"pem\":\"" + replaced(replaced(clean, "/", "\\/"), "\n", "\\n") + "\"}") == clean);
-  CHECK(read(replaced(clean, "\n", " ")) == clean);
   CHECK(read(certificate + "\xEF\xBB\xBF" + clean) == certificate + clean);  // two files joined
 }
 
-TEST_CASE_METHOD(PemFile, "a file in DER reads as PEM") {
-  const auto blocks = find_pem_blocks(clean);
-  REQUIRE(blocks);
-  REQUIRE(blocks->size() == 3);
-  std::string all;
-  std::string read_singly;
-  for (const PemBlock& block : *blocks) {
-    const auto text = read(block.bytes);
-    REQUIRE(text);
-    read_singly += *text;
-    all += block.bytes;
+// OpenSSL alone would skip such a block, and a member would then accept the revoked certificates.
+TEST_CASE_METHOD(PemFile, "a reformatted block after a valid block is an error") {
+  const std::string list = clean.substr(certificate.size() + key.size());
+  for (const std::string& reformatted :
+       {"    " + replaced(list, "\n", "\n    "), "> " + replaced(list, "\n", "\n> "),
+        "\"" + replaced(list, "\n", "\",\n\"") + "\"", replaced(list, "\n", "\\n"),
+        replaced(list, "\n", " ")}) {
+    INFO(reformatted);
+    CHECK_THAT(refusal(key + reformatted + "\n" + certificate), Contains("reformatted PEM block in line 6"));
   }
-  CHECK(read_singly == clean);
-  CHECK(read(all) == clean);
-  // An Ed25519 key is so short that its length takes one byte.
-  const std::string small =
-      "-----BEGIN PRIVATE "
-      "KEY-----\nMC4CAQAwBQYDK2VwBCIEIKCiyxvXvd3QrxtFVHZf+u8GeL0UoXZww5Kk9jqueVHA\n-----END PRIVATE "
-      "KEY-----\n";
-  const auto block = find_pem_blocks(small);
-  REQUIRE(block);
-  CHECK(read(block->front().bytes) == small);
+}
+
+TEST_CASE_METHOD(PemFile, "OpenSSL's other PEM forms of keys and certificates are accepted") {
+  const Buffer output(BIO_new(BIO_s_mem()));
+  REQUIRE(PEM_write_bio_X509_AUX(output.get(), certificates_in(certificate)->front().get()) == 1);
+  REQUIRE(PEM_write_bio_PrivateKey_traditional(output.get(), key_in(key)->get(), nullptr, nullptr, 0, nullptr,
+                                               nullptr) == 1);
+  const std::string text = content_of(*output);
+  REQUIRE_THAT(text, Contains("BEGIN TRUSTED CERTIFICATE") && Contains("BEGIN EC PRIVATE KEY"));
+  CHECK(read(text) == certificate + key);
 }
 
 TEST_CASE_METHOD(PemFile, "a chain in PKCS#7 reads as PEM") {
@@ -115,12 +113,11 @@ TEST_CASE_METHOD(PemFile, "a chain in PKCS#7 reads as PEM") {
   REQUIRE((PKCS7_set_type(chain.get(), NID_pkcs7_signed) == 1 &&
            PKCS7_content_new(chain.get(), NID_pkcs7_data) == 1));
   const auto written = [&] {
-    std::string der(static_cast<std::size_t>(i2d_PKCS7(chain.get(), nullptr)), '\0');
-    auto* at = reinterpret_cast<unsigned char*>(der.data());
-    i2d_PKCS7(chain.get(), &at);
-    return der;
+    const Buffer output(BIO_new(BIO_s_mem()));
+    REQUIRE(PEM_write_bio_PKCS7(output.get(), chain.get()) == 1);
+    return content_of(*output);
   };
-  CHECK_THAT(refusal(written()), Contains("without certificates"));
+  CHECK_THAT(refusal(written()), Contains("has no certificate"));
   REQUIRE(PKCS7_add_certificate(chain.get(), one.get()) == 1);
   REQUIRE(PKCS7_add_certificate(chain.get(), one.get()) == 1);
   CHECK(read(written()) == certificate + certificate);
@@ -130,28 +127,28 @@ TEST_CASE_METHOD(PemFile, "parameters, public keys and requests beside the wante
   const std::string parameters =
       "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
   CHECK(read(parameters + clean) == clean);
-  CHECK_THAT(refusal(parameters), Contains("no certificate") && Contains("only EC PARAMETERS"));
+  CHECK_THAT(refusal(parameters), Contains("no certificate"));
 }
 
 TEST_CASE_METHOD(PemFile, "a file that is damaged says where") {
-  CHECK_THAT(refusal(clean.substr(0, clean.size() - 100)),
-             Contains("is truncated") && Contains("X509 CRL in line"));
-  CHECK_THAT(refusal(certificate.substr(0, 300) + key), Contains("is truncated") && Contains("line 1"));
+  CHECK_THAT(refusal(clean.substr(0, clean.size() - 100)), Contains("truncated"));
+  CHECK_THAT(refusal(certificate.substr(0, 300) + key), Contains("truncated") && Contains("line 1;"));
   std::string changed = certificate;
   changed[100] = '*';
-  CHECK_THAT(refusal("\n" + changed), Contains("not base64") && Contains("CERTIFICATE in line 2"));
+  CHECK_THAT(refusal("\n" + changed), Contains("PEM block in line 2"));
   changed = certificate;
   changed.erase(100, 4);
-  CHECK_THAT(refusal(key + changed), Contains("CERTIFICATE in line 6"));
+  CHECK_THAT(refusal(key + changed), Contains("PEM block in line 6 that is not a valid certificate"));
   changed = certificate;
   changed.erase(100, 1);
-  CHECK_THAT(refusal(changed), Contains("not base64"));
+  CHECK_THAT(refusal(changed), Contains("PEM block in line 1"));
 }
 
 TEST_CASE_METHOD(PemFile, "a file that is something else says what it is") {
   CHECK_THAT(refusal(""), Contains("is empty"));
-  CHECK_THAT(refusal("cert = n1"), Contains("neither PEM") && Contains("nor DER"));
-  CHECK_THAT(refusal("\x30\x82" + std::string(256, 'x')), Contains("no certificate"));
+  CHECK_THAT(refusal("cert = n1"), Contains("is not in PEM format"));
+  CHECK_THAT(refusal("\x30\x82" + std::string(256, 'x')), Contains("convert a DER or PKCS#12 file"));
+  CHECK_THAT(refusal(utf16(clean, false)), Contains("save a text file as UTF-8"));
   CHECK_THAT(refusal("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n"),
              Contains("passphrase") && Contains("openssl pkey"));
   CHECK_THAT(
