@@ -5,8 +5,10 @@
 #include <charconv>
 #include <chrono>
 #include <cstdint>
+#include <cstdio>
 #include <ctime>
 #include <optional>
+#include <sstream>
 #include <utility>
 
 #include "base/text.h"
@@ -53,16 +55,6 @@ class TimeReader {
   void take_blanks() {
     while (take(' ')) {
     }
-  }
-  /// So many digits.
-  std::optional<int> take_digits(std::size_t count) {
-    const std::string_view digits = rest_.substr(0, count);
-    if (digits.size() < count || digits.find_first_not_of(kDigits) != std::string_view::npos)
-      return std::nullopt;
-    rest_.remove_prefix(count);
-    int value = 0;
-    std::from_chars(digits.data(), digits.data() + count, value);
-    return value;
   }
   std::string_view take_all_of(std::string_view characters) {
     const std::string_view found = rest_.substr(0, rest_.find_first_not_of(characters));
@@ -116,51 +108,39 @@ std::optional<Moment> read_unix_time(std::string_view text) {
   return Moment(seconds(count) + milliseconds(std::stoi(fraction)));
 }
 
-/// "3:00", "12:00:03", "12:00:03.5".
-std::optional<milliseconds> read_time_of_day(TimeReader& reader) {
-  auto hour = reader.take_digits(2);
-  if (!hour) hour = reader.take_digits(1);
-  const auto minute = reader.take(':') ? reader.take_digits(2) : std::nullopt;
-  if (!hour || !minute || *hour > 23 || *minute > 59) return std::nullopt;
-  const milliseconds whole = std::chrono::hours(*hour) + std::chrono::minutes(*minute);
-  if (!reader.take(':')) return whole;
-  const auto second = reader.take_digits(2);
-  if (!second || *second > 59) return std::nullopt;
-  if (!reader.take('.')) return whole + seconds(*second) + kRestOfSecond;
-  std::string fraction(reader.take_all_of(kDigits));
-  if (fraction.empty()) return std::nullopt;
-  fraction.resize(3, '0');
-  return whole + seconds(*second) + milliseconds(std::stoi(fraction));
+/// Returns: nullopt unless the complete text has the format. A zone in the format is stored in `ahead`.
+template <typename T>
+std::optional<T> parse_exactly(const std::string& text, const std::string& format,
+                               std::chrono::minutes* ahead = nullptr) {
+  std::istringstream input(text);
+  T value{};
+  std::chrono::from_stream(input, format.c_str(), value, static_cast<std::string*>(nullptr), ahead);
+  return input && input.peek() == EOF ? std::optional(value) : std::nullopt;
 }
 
-/// "Z", "UTC", "GMT", "+02:00", "+0200", "+02", or nothing, which leaves `ahead` as it is. Returns: false for
-/// anything else.
-bool read_zone(TimeReader& reader, std::optional<seconds>& ahead) {
-  reader.take_blanks();
-  if (reader.is_at_end()) return true;
-  const bool is_ahead = reader.take('+');
-  if (!is_ahead && !reader.take('-')) {
-    const std::string_view name = reader.take_all_of(kUnitLetters);
-    ahead = seconds(0);
-    return (name == "z" || name == "utc" || name == "gmt") && reader.is_at_end();
-  }
-  const auto hours = reader.take_digits(2);
-  reader.take(':');
-  const auto minutes = reader.is_at_end() ? std::optional(0) : reader.take_digits(2);
-  if (!hours || !minutes || *hours > 14 || *minutes > 59 || !reader.is_at_end()) return false;
-  ahead = (std::chrono::hours(*hours) + std::chrono::minutes(*minutes)) * (is_ahead ? 1 : -1);
-  return true;
-}
+struct TimeOfDay {
+  milliseconds since_midnight{0};
+  std::optional<seconds> ahead = {};  ///< the zone's offset from UTC, if the text has a zone
+};
 
-std::optional<std::chrono::sys_days> read_date(TimeReader& reader) {
-  const auto year = reader.take_digits(4);
-  const auto month = reader.take('-') ? reader.take_digits(2) : std::nullopt;
-  const auto day = reader.take('-') ? reader.take_digits(2) : std::nullopt;
-  if (!year || !month || !day) return std::nullopt;
-  const std::chrono::year_month_day date{std::chrono::year(*year),
-                                         std::chrono::month(static_cast<unsigned>(*month)),
-                                         std::chrono::day(static_cast<unsigned>(*day))};
-  return date.ok() ? std::optional(std::chrono::sys_days(date)) : std::nullopt;
+/// Reads "3:00", "12:00:03" or "12:00:03.5", with an optional "z", "utc", "gmt", "+02:00", "+0200" or "+02".
+std::optional<TimeOfDay> read_time_of_day(std::string_view text) {
+  const std::string clock(text.substr(0, text.find_first_not_of("0123456789:.")));
+  std::string zone(trimmed(text.substr(clock.size())));
+  if (zone == "z" || zone == "utc" || zone == "gmt") zone = "+00";
+  // The standard library also accepts "12:5", which could mean 12:50, and a zone without a sign.
+  const std::size_t fraction = std::min(clock.find('.'), clock.size());
+  if (fraction - clock.rfind(':') != 3 || clock.ends_with('.')) return std::nullopt;
+  if (!zone.empty() && zone.find_first_of("+-") != 0) return std::nullopt;
+
+  const bool has_seconds = std::ranges::count(clock, ':') == 2;
+  std::string format = has_seconds ? "%T" : "%R";
+  if (!zone.empty()) format += zone.contains(':') ? "%Ez" : "%z";
+  std::chrono::minutes ahead{0};
+  const auto time = parse_exactly<std::chrono::nanoseconds>(clock + zone, format, &ahead);
+  if (!time || *time >= std::chrono::days(1) || abs(ahead) >= std::chrono::hours(15)) return std::nullopt;
+  const milliseconds rest = has_seconds && fraction == clock.size() ? kRestOfSecond : milliseconds(0);
+  return TimeOfDay{floor<milliseconds>(*time) + rest, zone.empty() ? std::nullopt : std::optional(ahead)};
 }
 
 bool is_time_of_day(std::string_view text) { return text.find(':') <= 2; }
@@ -169,30 +149,26 @@ bool is_time_of_day(std::string_view text) { return text.find(':') <= 2; }
 /// `days_ahead` days from today.
 std::optional<Moment> read_calendar(std::string_view text, Moment now, const LocalOffset& offset,
                                     int days_ahead) {
-  TimeReader reader(text);
   auto day = std::chrono::floor<std::chrono::days>(now + offset(std::chrono::floor<seconds>(now)));
-  milliseconds time{0};
   if (is_time_of_day(text)) {
     day += std::chrono::days(days_ahead);
-  } else if (const std::string_view word = reader.take_all_of(kUnitLetters); !word.empty()) {
+  } else if (const auto word = text.substr(0, text.find_first_not_of(kUnitLetters)); !word.empty()) {
     if (word != "today" && word != "yesterday") return std::nullopt;
     if (word == "yesterday") day -= std::chrono::days(1);
-    reader.take_blanks();
+    text = trimmed(text.substr(word.size()));
   } else {
-    const auto date = read_date(reader);
-    if (!date) return std::nullopt;
+    // The standard library would also accept 01-05-26, as a date in the year 1.
+    constexpr std::size_t kDateLength = std::string_view("2026-05-01").size();
+    const std::string written(text.substr(0, text.find_first_of("t ")));
+    const auto date = parse_exactly<std::chrono::sys_days>(written, "%F");
+    if (!date || written.size() != kDateLength) return std::nullopt;
     day = *date;
-    if (!reader.is_at_end() && !reader.take('t') && !reader.take(' ')) return std::nullopt;
+    text.remove_prefix(std::min(kDateLength + 1, text.size()));
   }
-  if (!reader.is_at_end()) {
-    const auto read = read_time_of_day(reader);
-    if (!read) return std::nullopt;
-    time = *read;
-  }
-  std::optional<seconds> ahead;
-  if (!read_zone(reader, ahead)) return std::nullopt;
-  const Moment shown = day + time;
-  return shown - (ahead ? *ahead : offset(std::chrono::floor<seconds>(shown)));
+  const auto time = text.empty() ? TimeOfDay() : read_time_of_day(text);
+  if (!time) return std::nullopt;
+  const Moment shown = day + time->since_midnight;
+  return shown - (time->ahead ? *time->ahead : offset(std::chrono::floor<seconds>(shown)));
 }
 
 /// Without blanks at its ends, in lower case; only "M" stays, which elsewhere means months.

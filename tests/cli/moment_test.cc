@@ -77,6 +77,7 @@ TEST_CASE("a zone is heeded, however it is written") {
 TEST_CASE("a time with seconds includes all of that second, unless it has a fraction") {
   CHECK(read("2026-05-01T10:00:03Z") == kNow - hours(24) + seconds(3) + kRestOfSecond);
   CHECK(read("2026-05-01T10:00:03.25Z") == kNow - hours(24) + milliseconds(3250));
+  CHECK(read("2026-05-01T10:00:03.251999999Z") == kNow - hours(24) + milliseconds(3251));
   CHECK(read("@1767225600.412") == Moment(milliseconds(1'767'225'600'412)));
   CHECK(read("@1767225600") == Moment(milliseconds(1'767'225'600'999)));
 }
@@ -119,12 +120,18 @@ TEST_CASE("what could mean something else is refused") {
                            "-1h",
                            "05/01/2026",
                            "1.5.2026",
+                           "01-05-26",
                            "2026-13-01",
                            "2026-02-30",
                            "2026-05-01 25:00",
                            "2026-05-01 12:60",
                            "2026-05-01 12",
                            "12:-5",
+                           "9:00:60",
+                           "9:00:03.",
+                           "9:00.5",
+                           "9:00 02",
+                           "9:00+02:60",
                            "2026-05-01 12:00 CEST",
                            "2026-05-01 12:00+99",
                            "2 hours from now",
