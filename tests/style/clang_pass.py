@@ -26,6 +26,7 @@ TIDY = CLANG.with_name("clang-tidy")
 FLAGS = ["-std=c++23", "-Wall", "-Wextra", "-Werror", "-Wno-pragma-once-outside-header", "-Wno-unused-const-variable",
          "-Wno-unused-function", "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DASIO_NO_DEPRECATED",
          "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", '-DHOLDFAST_VERSION="0"', '-DHOLDFASTD=""', '-DSTART_TABLE=""',
+         "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE",  # Debian 12's asio does not detect clang's coroutines
          "-DHAVE_STDBOOL_H"]  # without it, ldns redefines bool for the rest of its batch
 # What a folder's own build defines.
 DEFINED = {
@@ -34,7 +35,7 @@ DEFINED = {
                   '-DHOLDFAST_PROGRAM=""', "-DHOLDFAST_SIM_SEEDS=1"],
     "tests/fuzz": ["-DHOLDFAST_FUZZ_TARGET=peer_frame", '-DHOLDFAST_FUZZ_INPUTS=""'],
     "tests/client/routing_cases_test.cc": ['-DHOLDFAST_ROUTING_CASES=""'],
-    "tests/package/project/ignored_lock.cc": ["-Wno-unused-result"],  # Its test expects this warning.
+    "tests/package/project/ignored_lock.cc": ["-Wno-unused-value"],  # Its test expects this warning.
 }
 C_FLAGS = ["-x", "c", "-std=gnu23"]
 OWN_INCLUDE = re.compile(r'^#include (?:"|<(?=holdfast/))([^>"]+)', re.M)
