@@ -94,7 +94,7 @@ def build() -> list[str]:
     _, _, sdk_path, _ = sdks.build("Java", BUILD)
     shutil.rmtree(LOAD, ignore_errors=True)
     output_of(["mvn", "--batch-mode", "--quiet", "--file", str(SOURCES / "java/pom.xml"), f"-DoutputDirectory={LOAD}/lib",
-               "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"])
+               "validate", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"])
     class_path = f"{sdk_path}:{LOAD}:{LOAD}/lib/*"
     output_of(["javac", "-cp", class_path, "-d", str(LOAD), str(SOURCES / "java/JavaLocks.java")])
     return ["java", "-cp", class_path, "JavaLocks"]

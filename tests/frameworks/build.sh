@@ -13,7 +13,7 @@ go build -C ../../bench/compare/sdk_loads -ldflags=-s -o "$build/etcd" go.etcd.i
 for program in Jetcd Orbitz Shop; do
   rm -rf "${build:?}/$program"
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS-}" mvn --batch-mode --quiet --file java/pom.xml \
-    --activate-profiles $program org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
+    --activate-profiles $program validate org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
     -DoutputDirectory="$build/$program"
   javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$build/$program/*" -d "$build/$program" \
     java/$program.java java/State.java

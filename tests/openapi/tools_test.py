@@ -46,7 +46,7 @@ class Tools(DescribedApi):
     def test_a_program_compiles_with_the_generated_types(self):
         self.run_tool("node_modules/.bin/openapi-typescript", "openapi.json", "--output", "holdfast.ts")
         shutil.copy(HERE / "program.ts", self.folder)
-        self.run_tool("node_modules/.bin/tsc", "--strict", "--noEmit", "--target", "es2022", "--moduleResolution", "bundler",
+        self.run_tool("node_modules/.bin/tsc", "--strict", "--noEmit", "--target", "es2024", "--moduleResolution", "bundler",
                       "--skipDefaultLibCheck", "program.ts")
 
     def test_the_lock_file_names_no_registry(self):

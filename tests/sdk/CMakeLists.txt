@@ -9,15 +9,14 @@ set(built_sdks go java js)
 set(builds SDK_GO_BUILD=set:${CMAKE_BINARY_DIR}/sdk/go SDK_JAVA_BUILD=set:${CMAKE_BINARY_DIR}/sdk/java
            SDK_JS_BUILD=set:${CMAKE_BINARY_DIR}/sdk/js)
 
-# holdfast_scenarios(LABEL SDK FILE... [PART front_end | core] [LIBRARIES set]): runs each FILE_test.py through the SDK's
-# adapter. LIBRARIES is a set of python/with-libraries.
+# holdfast_scenarios(LABEL SDK FILE... [PART front_end | core]): runs each FILE_test.py through the SDK's adapter.
 function(holdfast_scenarios label sdk)
-  cmake_parse_arguments(ARG "" "PART;LIBRARIES" "" LIBRARIES current ${ARGN})
+  cmake_parse_arguments(ARG "" PART "" ${ARGN})
   if(sdk IN_LIST built_sdks)
     set(fixture sdk_${sdk})
   elseif(NOT sdk STREQUAL cpp)
-    set(fixture sdk_python_${ARG_LIBRARIES})
-    list(PREPEND Python3_EXECUTABLE ${with_libraries} ${ARG_LIBRARIES})
+    set(fixture sdk_python_current)
+    list(PREPEND Python3_EXECUTABLE ${with_libraries} current)
   endif()
   holdfast_process_tests("${label} ${sdk}" ${ARG_UNPARSED_ARGUMENTS})
   list(TRANSFORM ARG_UNPARSED_ARGUMENTS PREPEND "${label} ${sdk}: " OUTPUT_VARIABLE names)
@@ -40,9 +39,6 @@ foreach(sdk python cpp ${built_sdks})
 endforeach()
 foreach(sdk python asyncio ${built_sdks}) # The C++ library has no HTTP transport.
   holdfast_scenarios(sdk ${sdk} calls)
-endforeach()
-foreach(sdk python asyncio)
-  holdfast_scenarios(sdk_oldest ${sdk} calls LIBRARIES oldest)
 endforeach()
 holdfast_scenarios(sdk asyncio ${front_end})
 holdfast_scenarios(sdk asyncio ${mixed} PART front_end)

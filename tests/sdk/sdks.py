@@ -34,7 +34,7 @@ def build(language: str) -> pathlib.Path:
 
 @functools.cache
 def python() -> str:
-    """Returns a Python that has the SDK's pinned libraries. A run under `with-libraries` can select another set."""
+    """Returns a Python that has the SDK's pinned libraries."""
     return os.environ.get("SDK_PYTHON") or subprocess.check_output(
         [ROOT / "tests/sdk/python/with-libraries", "current", "printenv", "SDK_PYTHON"], text=True).strip()
 
