@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(holdfast VERSION 0.8.0 LANGUAGES C CXX) # C: a check in CapnProtoConfig needs it
+project(holdfast VERSION 0.9.0 LANGUAGES C CXX) # C: a check in CapnProtoConfig needs it
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

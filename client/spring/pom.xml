@@ -4,7 +4,7 @@
 
   <groupId>holdfast</groupId>
   <artifactId>holdfast-spring-boot-starter</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
 
   <name>Holdfast for Spring Boot</name>
   <description>Live settings, service discovery and distributed locks for Spring Boot applications</description>
