@@ -2,7 +2,6 @@
 set(Python3_EXECUTABLE /usr/bin/python3)
 
 holdfast_process_tests(kubernetes chart jwt values)
-# The image contains Debian's C++ library, so its programs cannot come from this build, which may use a newer compiler.
 add_test(NAME "kubernetes: build the image"
          COMMAND sh -c [[rm -rf "$1" && exec "$0" --output "$1" image]]
                  ${CMAKE_SOURCE_DIR}/scripts/release ${CMAKE_CURRENT_BINARY_DIR}/dist)
