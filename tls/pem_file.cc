@@ -73,8 +73,15 @@ std::string chain_to_pem(const PKCS7& chain) {
 }
 
 /// Requires: `text` starts with its only BEGIN line, which is line `line` of the file.
-Result<std::string> read_block(std::string_view text, std::ptrdiff_t line) {
+Result<std::string> read_block(std::string text, std::ptrdiff_t line) {
   using Chain = std::unique_ptr<PKCS7, Free<PKCS7_free>>;
+  if (text.starts_with("-----BEGIN ENCRYPTED") || text.contains("Proc-Type:")) {
+    return unusable_file(
+        "contains a private key with a passphrase; remove the passphrase: openssl pkey -in FILE -out NEW");
+  }
+  // OpenSSL would treat the lines before an empty line as headers.
+  text.erase(std::ranges::unique(text, [](char a, char b) { return a == '\n' && b == '\n'; }).begin(),
+             text.end());
   const std::string place = "PEM block in line " + std::to_string(line);
   const Buffer input(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
   Block block;
@@ -83,10 +90,6 @@ Result<std::string> read_block(std::string_view text, std::ptrdiff_t line) {
                          "; copy the complete block, with its newlines and without indentation or quotes");
   }
   const std::string_view label = block.label;
-  if (label == PEM_STRING_PKCS8 || std::string_view(block.headers).contains("ENCRYPTED")) {
-    return unusable_file(
-        "contains a private key with a passphrase; remove the passphrase: openssl pkey -in FILE -out NEW");
-  }
   if (label.contains("PARAMETERS") || label.contains("PUBLIC KEY") || label.contains("REQUEST")) return "";
   if (label.ends_with(PEM_STRING_X509)) {
     if (const auto certificate = block.decode<Certificate>(d2i_X509)) return to_pem(*certificate);
@@ -105,31 +108,43 @@ Result<std::string> read_block(std::string_view text, std::ptrdiff_t line) {
 /// OpenSSL gets one block at a time, because it would silently skip a block with a malformed BEGIN line.
 Result<std::string> read_blocks(std::string_view text) {
   if (text.empty()) return unusable_file("is empty");
-  if (!text.contains(kBegin)) {
-    return unusable_file(
-        "is not in PEM format, because it has no -----BEGIN line; convert a DER or PKCS#12 file with "
-        "openssl, and save a text file as UTF-8");
-  }
+  if (!text.contains(kBegin)) return unusable_file("is not in PEM format, because it has no -----BEGIN line");
   std::string objects;
   std::ptrdiff_t line = 1;
   for (std::size_t begin = text.find(kBegin); begin != std::string_view::npos;) {
     line += std::ranges::count(text.substr(0, begin), '\n');
     text.remove_prefix(begin);
     begin = text.find(kBegin, 1);
-    const auto block = read_block(text.substr(0, begin), line);
+    const auto block = read_block(std::string(text.substr(0, begin)), line);
     if (!block) return block;
     objects += *block;
   }
-  if (objects.empty()) return unusable_file("has no certificate, private key or revocation list");
+  if (objects.empty())
+    return unusable_file(
+        "has no certificate, private key or revocation list; a request or a public key is not enough");
   ERR_clear_error();
   return objects;
+}
+
+Result<std::string> read_objects(const std::string& path) {
+  auto bytes = read_file(path, kMaxBytes);
+  if (!bytes) return unreadable(bytes.error());
+  // Text between blocks is ignored, so an appended file in another encoding would be lost without this check.
+  // Some C programs end the text with a null byte.
+  if (bytes->find('\0') < bytes->find_last_not_of('\0')) {
+    return unusable_file(
+        "is not in PEM format, because it contains UTF-16 or binary data; save text as UTF-8, convert DER "
+        "with "
+        "openssl x509 (or pkey, or crl) -in FILE -out NEW, and PKCS#12 with openssl pkcs12 -in FILE -nodes "
+        "-out NEW");
+  }
+  return decode_text_file(*std::move(bytes)).and_then(read_blocks);
 }
 
 }  // namespace
 
 Result<std::string> read_pem_file(const std::string& path) {
-  auto bytes = read_file(path, kMaxBytes);
-  auto text = bytes ? decode_text_file(*std::move(bytes)).and_then(read_blocks) : unreadable(bytes.error());
+  auto text = read_objects(path);
   if (!text) return fail(Errc::kInvalidArgument, "\"" + path + "\" " + text.error().message);
   return text;
 }

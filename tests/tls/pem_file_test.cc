@@ -74,8 +74,8 @@ class PemFile {
 TEST_CASE_METHOD(PemFile, "a PEM file reads the same however it was saved") {
   CHECK(read(clean) == clean);
   CHECK(read("\xEF\xBB\xBF" + clean) == clean);
-  CHECK(read("\xFF\xFE" + utf16(clean, false)) == clean);
-  CHECK(read("\xFE\xFF" + utf16(clean, true)) == clean);
+  CHECK(read(clean + '\0') == clean);
+  CHECK(read(replaced(clean, "\n", "\r\r\n")) == clean);
   CHECK(read(replaced(clean, "\n", "\r\n")) == clean);
   CHECK(read(replaced(clean, "\n", "\r")) == clean);
   CHECK(read(replaced(clean, "\n", " \t\n")) == clean);
@@ -93,6 +93,20 @@ TEST_CASE_METHOD(PemFile, "a reformatted block after a valid block is an error")
         replaced(list, "\n", " ")}) {
     INFO(reformatted);
     CHECK_THAT(refusal(key + reformatted + "\n" + certificate), Contains("reformatted PEM block in line 6"));
+  }
+}
+
+// A revocation list that PowerShell had appended in UTF-16 was skipped as text between the blocks.
+TEST_CASE_METHOD(PemFile, "a file that is partly or completely UTF-16 or DER is an error") {
+  const std::string wide = "\xFF\xFE" + utf16(clean, false);
+  unsigned char* encoded = nullptr;
+  const int size = i2d_X509_CRL(revocation_lists_in(clean)->front().get(), &encoded);
+  REQUIRE(size > 0);
+  const std::string der(encoded, encoded + size);
+  OPENSSL_free(encoded);
+  for (const std::string& content :
+       {wide, utf16(clean, true), clean + wide, wide + clean, der, clean + der}) {
+    CHECK_THAT(refusal(content), Contains("save text as UTF-8") && Contains("convert DER with openssl"));
   }
 }
 
@@ -147,8 +161,6 @@ TEST_CASE_METHOD(PemFile, "a file that is damaged says where") {
 TEST_CASE_METHOD(PemFile, "a file that is something else says what it is") {
   CHECK_THAT(refusal(""), Contains("is empty"));
   CHECK_THAT(refusal("cert = n1"), Contains("is not in PEM format"));
-  CHECK_THAT(refusal("\x30\x82" + std::string(256, 'x')), Contains("convert a DER or PKCS#12 file"));
-  CHECK_THAT(refusal(utf16(clean, false)), Contains("save a text file as UTF-8"));
   CHECK_THAT(refusal("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n"),
              Contains("passphrase") && Contains("openssl pkey"));
   CHECK_THAT(
