@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <ctime>
 #include <optional>
+#include <ranges>
 #include <sstream>
 #include <utility>
 
@@ -123,24 +124,38 @@ struct TimeOfDay {
   std::optional<seconds> ahead = {};  ///< the zone's offset from UTC, if the text has a zone
 };
 
-/// Reads "3:00", "12:00:03" or "12:00:03.5", with an optional "z", "utc", "gmt", "+02:00", "+0200" or "+02".
+/// The standard library also accepts "12:5", which could mean 12:50, and reads "12:60" as 13:00.
+bool is_minute_or_second(std::string_view field) { return field.size() == 2 && field[0] <= '5'; }
+
+/// Returns: std::chrono's format for "+02:00", "+0200", "+02" or no zone, and nullopt for other text.
+std::optional<std::string> zone_format(std::string_view zone) {
+  if (zone.empty()) return "";
+  if (zone.size() < 3 || zone.find_first_of("+-") != 0) return std::nullopt;
+  const bool has_colon = zone.substr(3).starts_with(':');
+  if (zone.size() > 3 && !is_minute_or_second(zone.substr(has_colon ? 4 : 3))) return std::nullopt;
+  return has_colon ? "%Ez" : "%z";
+}
+
+/// Reads "3:00", "12:00:03" or "12:00:03.5". A zone can follow, as an offset or as "z", "utc" or "gmt".
 std::optional<TimeOfDay> read_time_of_day(std::string_view text) {
-  const std::string clock(text.substr(0, text.find_first_not_of("0123456789:.")));
-  std::string zone(trimmed(text.substr(clock.size())));
+  TimeReader reader(text);
+  const std::string clock(reader.take_all_of("0123456789:"));
+  const std::string fraction = reader.take('.') ? "." + std::string(reader.take_all_of(kDigits)) : "";
+  std::string zone(trimmed(text.substr(clock.size() + fraction.size())));
   if (zone == "z" || zone == "utc" || zone == "gmt") zone = "+00";
-  // The standard library also accepts "12:5", which could mean 12:50, and a zone without a sign.
-  const std::size_t fraction = std::min(clock.find('.'), clock.size());
-  if (fraction - clock.rfind(':') != 3 || clock.ends_with('.')) return std::nullopt;
-  if (!zone.empty() && zone.find_first_of("+-") != 0) return std::nullopt;
+  const std::optional<std::string> zone_part = zone_format(zone);
+  if (!zone_part || fraction == ".") return std::nullopt;
+  for (const auto field : std::views::split(clock, ':') | std::views::drop(1)) {
+    if (!is_minute_or_second(std::string_view(field))) return std::nullopt;
+  }
 
   const bool has_seconds = std::ranges::count(clock, ':') == 2;
-  std::string format = has_seconds ? "%T" : "%R";
-  if (!zone.empty()) format += zone.contains(':') ? "%Ez" : "%z";
   std::chrono::minutes ahead{0};
-  const auto time = parse_exactly<std::chrono::nanoseconds>(clock + zone, format, &ahead);
+  const auto time = parse_exactly<milliseconds>(clock + fraction.substr(0, 4) + zone,
+                                                (has_seconds ? "%T" : "%R") + *zone_part, &ahead);
   if (!time || *time >= std::chrono::days(1) || abs(ahead) >= std::chrono::hours(15)) return std::nullopt;
-  const milliseconds rest = has_seconds && fraction == clock.size() ? kRestOfSecond : milliseconds(0);
-  return TimeOfDay{floor<milliseconds>(*time) + rest, zone.empty() ? std::nullopt : std::optional(ahead)};
+  const milliseconds rest = has_seconds && fraction.empty() ? kRestOfSecond : milliseconds(0);
+  return TimeOfDay{*time + rest, zone.empty() ? std::nullopt : std::optional(ahead)};
 }
 
 bool is_time_of_day(std::string_view text) { return text.find(':') <= 2; }
@@ -187,15 +202,17 @@ std::string normalized(std::string_view text) {
 client::Result<Moment> read_moment(const std::string& read, Moment now, const LocalOffset& offset,
                                    int days_ahead) {
   if (read == "now") return now;
-  if (const auto age = read_age(read)) return now - *age;
-  std::optional<Moment> moment = read_unix_time(read);
+  const std::optional<milliseconds> age = read_age(read);
+  std::optional<Moment> moment = age ? now - *age : read_unix_time(read);
   if (!moment) moment = read_calendar(read, now, offset, days_ahead);
   if (!moment) {
     return invalid(
         "is not a valid time; use a form such as '2 hours ago', 10m, 12:00, yesterday, '2026-05-01 12:00' or "
         "2026-05-01T12:00:00Z");
   }
-  return *moment;
+  // The library's times are in nanoseconds, which overflow 292 years from 1970.
+  constexpr std::chrono::years kRange{290};
+  return std::clamp(*moment, Moment(-kRange), Moment(kRange));
 }
 
 }  // namespace

@@ -77,9 +77,16 @@ TEST_CASE("a zone is heeded, however it is written") {
 TEST_CASE("a time with seconds includes all of that second, unless it has a fraction") {
   CHECK(read("2026-05-01T10:00:03Z") == kNow - hours(24) + seconds(3) + kRestOfSecond);
   CHECK(read("2026-05-01T10:00:03.25Z") == kNow - hours(24) + milliseconds(3250));
-  CHECK(read("2026-05-01T10:00:03.251999999Z") == kNow - hours(24) + milliseconds(3251));
+  CHECK(read("2026-05-01T10:00:03.251999999999Z") == kNow - hours(24) + milliseconds(3251));
   CHECK(read("@1767225600.412") == Moment(milliseconds(1'767'225'600'412)));
   CHECK(read("@1767225600") == Moment(milliseconds(1'767'225'600'999)));
+}
+
+TEST_CASE("a very distant time does not overflow the library's clock") {
+  using Clock = std::chrono::system_clock;
+  CHECK(Clock::time_point(read("1026-01-01")) < Clock::time_point());
+  CHECK(Clock::time_point(read("99999 weeks ago")) < Clock::time_point());
+  CHECK(Clock::time_point(parse_end("9999-12-31", kNow, two_hours_ahead, {}).value()) > kNow);
 }
 
 TEST_CASE("what is shown is read as the same second") {
@@ -132,6 +139,9 @@ TEST_CASE("what could mean something else is refused") {
                            "9:00.5",
                            "9:00 02",
                            "9:00+02:60",
+                           "9:00+0299",
+                           "9:00+02:",
+                           "9:0:03",
                            "2026-05-01 12:00 CEST",
                            "2026-05-01 12:00+99",
                            "2 hours from now",
