@@ -9,8 +9,8 @@
 
 #include "base/time.h"
 
-/// What a part counts of its own work, for monitoring (rpc/http/metrics/metrics). One thread adds, any thread
-/// reads; adding costs what it costs for a plain number.
+/// What a part counts of its own work, for monitoring (rpc/protocols/http/metrics/metrics). One thread adds,
+/// any thread reads; adding costs what it costs for a plain number.
 namespace holdfast {
 
 class Counter {

@@ -6,7 +6,7 @@
 
 #include "base/read_file.h"
 #include "bench/library.h"
-#include "client/link/encryption.h"
+#include "client/cpp/link/encryption.h"
 
 namespace holdfast::bench {
 namespace {

@@ -1,4 +1,4 @@
-# Bundles the web console, and writes a C++ file that defines embedded_console() of rpc/http/console_bundle.h:
+# Bundles the web console, and writes a C++ file that defines embedded_console() of rpc/protocols/http/console_bundle.h:
 #   cmake -DENABLED=ON -DSOURCE=console -DWORK=dir -DOUTPUT=file.cc -DLICENSES=file.txt -P EmbedConsole.cmake
 # Without Node.js 26 or the npm packages, the script warns and embeds empty files. An error in the console's own code is fatal.
 # LICENSES receives the licences of the bundled libraries, and exists only if the console is embedded.
@@ -52,7 +52,7 @@ function(write_definition output files)
     string(REGEX REPLACE "[0-9a-f][0-9a-f]" "\\\\x\\0" bytes "${bytes}")
     string(APPEND literals "\n\"${bytes}\"sv,")
   endforeach()
-  file(WRITE ${output} "#include \"rpc/http/console_bundle.h\"
+  file(WRITE ${output} "#include \"rpc/protocols/http/console_bundle.h\"
 
 holdfast::rpc::http::ConsoleBundle holdfast::rpc::http::embedded_console() {
   using namespace std::string_view_literals;

@@ -25,7 +25,7 @@ def error_numbers() -> dict[str, int]:
 
 def metrics() -> dict[str, str]:
     """Returns: the help texts by name. A scrape would lack the metrics that depend on options, requests or failures."""
-    text = "".join(source(path) for path in sorted(TREE.glob("rpc/http/metrics/*.cc")))
+    text = "".join(source(path) for path in sorted(TREE.glob("rpc/protocols/http/metrics/*.cc")))
     return dict(re.findall(r'\b(?:counter|gauge|histogram)\(\s*"(\w+)",\s*"([^"]+)",', text))
 
 

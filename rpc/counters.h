@@ -22,7 +22,8 @@ struct CallCounters {
   Durations durations;
 };
 
-/// The calls of one gRPC method, counted like gRPC's usual interceptors do. See rpc/etcd/counted_call.h.
+/// The calls of one gRPC method, counted like gRPC's usual interceptors do. See
+/// rpc/protocols/etcd/counted_call.h.
 struct GrpcCounters {
   Counter started;
   Counter messages_received, messages_sent;

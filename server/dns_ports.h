@@ -12,7 +12,7 @@
 #include "net/alarm.h"
 #include "net/event_loop.h"
 #include "node/lifetime.h"
-#include "rpc/dns/responder.h"
+#include "rpc/protocols/dns/responder.h"
 #include "rpc/service_context.h"
 #include "server/datagram_socket.h"
 #include "server/host_cache.h"

@@ -11,7 +11,7 @@
 #include "net/event_loop.h"
 #include "net/resolve.h"
 #include "node/lifetime.h"
-#include "rpc/dns/message.h"
+#include "rpc/protocols/dns/message.h"
 
 namespace holdfast::server {
 

@@ -11,7 +11,7 @@
 
 #include "base/text.h"
 #include "net/event_loop.h"
-#include "rpc/http/console.h"
+#include "rpc/protocols/http/console.h"
 #include "server/audit_file.h"
 #include "server/certificate_watch.h"
 #include "server/dev_member.h"

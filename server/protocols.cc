@@ -7,11 +7,11 @@
 #include "base/limits.h"
 #include "net/capnp/message_stream.h"
 #include "net/resolve.h"
-#include "rpc/consul/api.h"
-#include "rpc/etcd/grpc_service.h"
-#include "rpc/http/routes.h"
-#include "rpc/http/transport/http1_connection.h"
-#include "rpc/http/transport/http2_connection.h"
+#include "rpc/protocols/consul/api.h"
+#include "rpc/protocols/etcd/grpc_service.h"
+#include "rpc/protocols/http/routes.h"
+#include "rpc/protocols/http/transport/http1_connection.h"
+#include "rpc/protocols/http/transport/http2_connection.h"
 
 namespace holdfast::server {
 

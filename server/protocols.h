@@ -14,8 +14,8 @@
 #include "net/event_loop.h"
 #include "net/served_connection.h"
 #include "net/socket.h"
-#include "rpc/capnp/api_server.h"
-#include "rpc/http/origin.h"
+#include "rpc/protocols/capnp/api_server.h"
+#include "rpc/protocols/http/origin.h"
 #include "schema/api.capnp.h"
 
 namespace holdfast::server {

@@ -16,7 +16,7 @@
 #include "net/event_loop.h"
 #include "node/node.h"
 #include "peer/transport.h"
-#include "rpc/capnp/api_server.h"
+#include "rpc/protocols/capnp/api_server.h"
 #include "server/backups.h"
 #include "server/buffer_budgets.h"
 #include "server/client_connections.h"

@@ -7,7 +7,7 @@
 #include "cli/etcd/protobuf.h"
 #include "cli/quoted_text.h"
 
-// The field numbers are those of rpc/etcd/api/*.proto.
+// The field numbers are those of rpc/protocols/etcd/api/*.proto.
 namespace holdfast::cli::etcd {
 
 namespace {

@@ -52,8 +52,8 @@ def build_cpp(workspace: Workspace) -> None:
     """The source that CMakeLists.txt uses inside another project. The compiled library is in libholdfast-dev."""
     name = f"holdfast-cpp-{workspace.version}"
     top = workspace.scratch / name
-    for folder in ("cmake", "base", "schema", "tls", "net", "client"):
-        copy_source(folder, top / folder, "go", "java", "js", "python", "spring")
+    for folder in ("cmake", "base", "schema", "tls", "net", "client/cpp"):
+        copy_source(folder, top / folder)
     for file in ("CMakeLists.txt", "LICENSE", "raft/types.h"):
         copy(TREE / file, top / file)
     pack(workspace, f"{name}.tar.gz")

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/etcd/api/users.pb.h"
+#include "rpc/protocols/etcd/api/users.pb.h"
 #include "server/import/bcrypt.h"
 #include "state/operations/change_auth.h"
 

@@ -9,8 +9,8 @@
 
 #include "base/limits.h"
 #include "base/text.h"
-#include "rpc/etcd/api/mvcc.pb.h"
-#include "rpc/etcd/protobuf_log.h"
+#include "rpc/protocols/etcd/api/mvcc.pb.h"
+#include "rpc/protocols/etcd/protobuf_log.h"
 #include "server/import/etcd_auth.h"
 
 namespace holdfast::server {

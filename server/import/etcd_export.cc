@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "rpc/etcd/api/mvcc.pb.h"
-#include "rpc/etcd/api/users.pb.h"
+#include "rpc/protocols/etcd/api/mvcc.pb.h"
+#include "rpc/protocols/etcd/api/users.pb.h"
 #include "server/import/bolt_format.h"
 #include "server/import/bolt_writer.h"
 #include "server/import/embedded_backup.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/etcd/api/mvcc.pb.h"
+#include "rpc/protocols/etcd/api/mvcc.pb.h"
 #include "state/feature_level.h"
 #include "state/operations/begin_restored.h"
 #include "state/row_codec.h"

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "rpc/dns/rate_limit.h"
-#include "rpc/dns/zone.h"
+#include "rpc/protocols/dns/rate_limit.h"
+#include "rpc/protocols/dns/zone.h"
 
 namespace holdfast::server {
 namespace {

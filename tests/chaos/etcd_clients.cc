@@ -9,8 +9,8 @@
 
 #include "net/event_loop.h"
 #include "net/kj_time.h"
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
 #include "tests/chaos/dial.h"
 #include "tests/rpc/etcd/grpc_client.h"
 

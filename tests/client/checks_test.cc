@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "client/checks/check_rules.h"
-#include "client/checks/probe.h"
+#include "client/cpp/checks/check_rules.h"
+#include "client/cpp/checks/probe.h"
 #include "holdfast/health_check.h"
 #include "tests/catch.h"
 #include "tests/client/manual_time.h"

@@ -1,4 +1,4 @@
-#include "client/link/encryption.h"
+#include "client/cpp/link/encryption.h"
 
 #include <openssl/ssl.h>
 

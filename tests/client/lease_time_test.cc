@@ -3,8 +3,8 @@
 #include <string>
 
 #include "base/limits.h"
-#include "client/clock.h"
-#include "client/held/lease_state.h"
+#include "client/cpp/clock.h"
+#include "client/cpp/held/lease_state.h"
 #include "holdfast/callback_client.h"
 #include "tests/catch.h"
 #include "tests/client/manual_time.h"

@@ -25,7 +25,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/clock.h"
+#include "client/cpp/clock.h"
 
 namespace holdfast::fake {
 
@@ -260,7 +260,7 @@ int wrap_epoll_wait(int epoll, epoll_event* events, int count, int timeout_ms) {
   return real_epoll_wait(epoll, events, count, 0);
 }
 
-/// A blocking call of the client waits on a futex: see client/wait_rows.cc.
+/// A blocking call of the client waits on a futex: see client/cpp/wait_rows.cc.
 long wrap_syscall(long number, void* word, long operation, long value, void* timeout, long fifth,
                   long sixth) asm("__wrap_syscall");
 long wrap_syscall(long number, void* word, long operation, long value, void* timeout, long fifth,
@@ -278,7 +278,7 @@ long wrap_syscall(long number, void* word, long operation, long value, void* tim
 
 namespace holdfast::sdk {
 
-// Replaces client/boot_clock.cc.
+// Replaces client/cpp/boot_clock.cc.
 Instant now() {
   if (fake::is_manual) return fake::kBootOrigin + fake::boot_time.load();
   return Instant(std::chrono::duration_cast<Duration>(fake::real_steady_now().time_since_epoch()));

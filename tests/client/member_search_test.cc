@@ -1,5 +1,5 @@
 // A client stays with a member that responds, until another member has proved better.
-#include "client/session/search.h"
+#include "client/cpp/session/search.h"
 #include "holdfast/callback_client.h"
 #include "tests/catch.h"
 #include "tests/client/manual_time.h"

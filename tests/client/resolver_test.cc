@@ -8,9 +8,9 @@
 #include <mutex>
 
 #include "base/read_file.h"
-#include "client/held/registry_view.h"
-#include "client/resolver/cache_file.h"
-#include "client/resolver/picker.h"
+#include "client/cpp/held/registry_view.h"
+#include "client/cpp/resolver/cache_file.h"
+#include "client/cpp/resolver/picker.h"
 #include "tests/catch.h"
 #include "tests/client/manual_clock.h"
 #include "tests/client/options.h"

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "client/resolver/known_instances.h"
-#include "client/resolver/picker.h"
+#include "client/cpp/resolver/known_instances.h"
+#include "client/cpp/resolver/picker.h"
 #include "tests/catch.h"
 
 namespace holdfast::sdk {

@@ -1,4 +1,4 @@
-#include "client/calls/secret.h"
+#include "client/cpp/calls/secret.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

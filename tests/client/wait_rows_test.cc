@@ -1,4 +1,4 @@
-#include "client/wait_rows.h"
+#include "client/cpp/wait_rows.h"
 
 #include <set>
 #include <thread>

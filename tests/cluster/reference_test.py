@@ -62,7 +62,7 @@ class Reference(unittest.TestCase):
         """The sources have no list of the names, so the patterns match the places that create a condition."""
         files = ("node/condition.h", "node/condition.cc", "node/memory/memory_quota.cc", "rpc/accounts/limit_warnings.cc",
                  "rpc/methods/member_status.cc", "server/reports/member_reporter.cc", "server/reports/slowness.cc",
-                 "client/calls/cluster_requests.cc", "server/reports/certificate_warnings.cc", "rpc/methods/cluster.cc")
+                 "client/cpp/calls/cluster_requests.cc", "server/reports/certificate_warnings.cc", "rpc/methods/cluster.cc")
         starts = r'(?:push_back\(|begin\(\),)\s*\{|Condition\{|return \{\{?|' \
                  r'check\(|observe\(\{|unwell\(std::move\(health\), |string_view k\w+ = '
         created = set(re.findall(rf'(?:{starts})\s*"([a-z_]+)"', "".join(map(source_facts.source, files))))

@@ -4,11 +4,11 @@ import queue
 import unittest
 
 import grpc
-from rpc.etcd.api import elections_pb2 as elections
-from rpc.etcd.api import keys_pb2 as keys
-from rpc.etcd.api import leases_pb2 as leases
-from rpc.etcd.api import locks_pb2 as locks
-from rpc.etcd.api import watch_pb2 as watches
+from rpc.protocols.etcd.api import elections_pb2 as elections
+from rpc.protocols.etcd.api import keys_pb2 as keys
+from rpc.protocols.etcd.api import leases_pb2 as leases
+from rpc.protocols.etcd.api import locks_pb2 as locks
+from rpc.protocols.etcd.api import watch_pb2 as watches
 
 from cluster import BIN, eventually
 from gateway import PATIENCE_SECONDS

@@ -5,10 +5,10 @@ import time
 from typing import Any, Callable, Iterator, NamedTuple, Optional
 
 import grpc
-from rpc.etcd.api import keys_pb2 as keys
-from rpc.etcd.api import leases_pb2 as leases
-from rpc.etcd.api import maintenance_pb2 as maintenance
-from rpc.etcd.api import watch_pb2 as watches
+from rpc.protocols.etcd.api import keys_pb2 as keys
+from rpc.protocols.etcd.api import leases_pb2 as leases
+from rpc.protocols.etcd.api import maintenance_pb2 as maintenance
+from rpc.protocols.etcd.api import watch_pb2 as watches
 
 PATIENCE_SECONDS = 60.0
 PROGRESS_SECONDS = 0.1  # between requests for the revision that a watch is at, while somebody waits for it

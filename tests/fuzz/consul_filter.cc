@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "rpc/consul/filter/filter.h"
+#include "rpc/protocols/consul/filter/filter.h"
 #include "tests/fuzz/targets.h"
 
 namespace holdfast::fuzz {

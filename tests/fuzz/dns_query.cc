@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "rpc/dns/zone.h"
+#include "rpc/protocols/dns/zone.h"
 #include "tests/fuzz/targets.h"
 #include "tests/rpc/dns/queries.h"
 

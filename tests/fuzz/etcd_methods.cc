@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/etcd/method.h"
-#include "rpc/etcd/range_body.h"
+#include "rpc/protocols/etcd/method.h"
+#include "rpc/protocols/etcd/range_body.h"
 #include "tests/fuzz/pieces.h"
 #include "tests/fuzz/server_under_fire.h"
 #include "tests/fuzz/targets.h"

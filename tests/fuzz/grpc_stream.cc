@@ -1,5 +1,5 @@
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
 #include "tests/fuzz/server_under_fire.h"
 #include "tests/fuzz/targets.h"
 #include "tests/rpc/etcd/http2_frames.h"

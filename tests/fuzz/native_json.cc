@@ -1,4 +1,4 @@
-#include "rpc/http/v1/native_json.h"
+#include "rpc/protocols/http/v1/native_json.h"
 
 #include <capnp/message.h>
 
@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "rpc/http/json_text.h"
-#include "rpc/http/v1/native_methods.h"
+#include "rpc/protocols/http/json_text.h"
+#include "rpc/protocols/http/v1/native_methods.h"
 #include "tests/fuzz/targets.h"
 
 namespace holdfast::fuzz {

@@ -13,7 +13,7 @@
 #include "net/event_loop.h"
 #include "net/listener.h"
 #include "node/node.h"
-#include "rpc/capnp/api_server.h"
+#include "rpc/protocols/capnp/api_server.h"
 #include "schema/api.capnp.h"
 #include "schema/fields.h"
 #include "server/loop.h"

@@ -22,7 +22,7 @@ include(cmake/ServerCopyright.cmake)
 holdfast_install_server_copyright(${PROJECT_SOURCE_DIR}/copyright doc)
 """
 PROGRAM = """#include <cstdio>
-#include "rpc/http/console_bundle.h"
+#include "rpc/protocols/http/console_bundle.h"
 int main() {
   const auto bundle = holdfast::rpc::http::embedded_console();
   for (const auto file : {bundle.page, bundle.script, bundle.style_sheet, bundle.icon}) {
@@ -46,7 +46,7 @@ class Build(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         copied = ("console/CMakeLists.txt", "cmake/EmbedConsole.cmake", "cmake/NpmInstall.cmake", "cmake/ServerCopyright.cmake",
-                  "rpc/http/console_bundle.h")
+                  "rpc/protocols/http/console_bundle.h")
         files = {name: (TREE / name).read_text() for name in copied}
         files |= {"CMakeLists.txt": PROJECT, "print.cc": PROGRAM, "copyright": "Terms of the server\n", "console/build.mjs": BUNDLER,
                   "console/package.json": "{}", "console/package-lock.json": "{}", "console/src/main.js": "first"}

@@ -1,4 +1,4 @@
-#include "rpc/capnp/member_messages.h"
+#include "rpc/protocols/capnp/member_messages.h"
 #include "tests/catch.h"
 #include "tests/rpc/calls.h"
 

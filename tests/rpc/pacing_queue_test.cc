@@ -1,4 +1,4 @@
-#include "rpc/capnp/pacing_queue.h"
+#include "rpc/protocols/capnp/pacing_queue.h"
 
 #include <string>
 #include <string_view>

@@ -1,5 +1,5 @@
-#include "rpc/capnp/conversions.h"
-#include "rpc/capnp/transaction_codec.h"
+#include "rpc/protocols/capnp/conversions.h"
+#include "rpc/protocols/capnp/transaction_codec.h"
 #include "tests/catch.h"
 #include "tests/rpc/transactions.h"
 

@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/capnp/member_messages.h"
 #include "rpc/probes/check_results.h"
 #include "rpc/probes/probe_scheduler.h"
+#include "rpc/protocols/capnp/member_messages.h"
 #include "schema/member_call.capnp.h"
 #include "state/message.h"
 #include "tests/catch.h"

@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "rpc/capnp/encoded_event.h"
 #include "rpc/events/event_cache.h"
 #include "rpc/events/paced_output.h"
+#include "rpc/protocols/capnp/encoded_event.h"
 #include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 

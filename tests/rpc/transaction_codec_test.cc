@@ -1,9 +1,9 @@
-#include "rpc/capnp/transaction_codec.h"
+#include "rpc/protocols/capnp/transaction_codec.h"
 
 #include <capnp/message.h>
 
 #include "base/limits.h"
-#include "rpc/capnp/member_messages.h"
+#include "rpc/protocols/capnp/member_messages.h"
 #include "tests/catch.h"
 
 /// What a client may send that the library never does.

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "rpc/capnp/transaction_codec.h"
+#include "rpc/protocols/capnp/transaction_codec.h"
 #include "state/feature_level.h"
 #include "tests/rpc/calls.h"
 

@@ -1,5 +1,5 @@
 #include "base/limits.h"
-#include "rpc/capnp/conversions.h"
+#include "rpc/protocols/capnp/conversions.h"
 #include "tests/catch.h"
 #include "tests/rpc/calls.h"
 

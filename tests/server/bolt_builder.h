@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/etcd/api/mvcc.pb.h"
-#include "rpc/etcd/api/users.pb.h"
+#include "rpc/protocols/etcd/api/mvcc.pb.h"
+#include "rpc/protocols/etcd/api/users.pb.h"
 #include "tls/sha256.h"
 
 namespace holdfast::test {

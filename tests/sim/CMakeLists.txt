@@ -31,7 +31,7 @@ add_subdirectory(cases)
 
 # A second copy of the simulated code, which contains the seeded bugs.
 set(top ${PROJECT_SOURCE_DIR})
-set(modules base lease lock registry config auth state raft node storage client/session
+set(modules base lease lock registry config auth state raft node storage client/cpp/session
             rpc/accounts rpc/auth rpc/catalog rpc/methods rpc/reads rpc/stages)
 list(TRANSFORM modules REPLACE ".+" "${top}/\\0/*.cc")
 file(GLOB_RECURSE copied CONFIGURE_DEPENDS ${modules})

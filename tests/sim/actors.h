@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "client/session/watch_position.h"
+#include "client/cpp/session/watch_position.h"
 #include "node/watch/watch_hub.h"
 #include "tests/sim/kept_lease.h"
 #include "tests/sim/session.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "client/session/endpoints.h"
-#include "client/session/retry.h"
+#include "client/cpp/session/endpoints.h"
+#include "client/cpp/session/retry.h"
 #include "state/command.h"
 #include "tests/sim/any_value.h"
 #include "tests/sim/clock.h"

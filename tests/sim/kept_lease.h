@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "client/session/lease.h"
+#include "client/cpp/session/lease.h"
 #include "tests/sim/caller.h"
 #include "tests/sim/door.h"
 

@@ -212,7 +212,7 @@ const std::vector<SeededBug>& seeded_bugs() {
       // storage
       {"commit_without_a_sync", "the store calls durable what a power cut can still take", 400},
       {"vote_is_written_with_its_term_only", "a vote in a term that is stored already is not", 400},
-      // client/session
+      // client/cpp/session
       {"client_calls_an_ambiguous_write_refused", "the client says that a write had no effect, not knowing",
        200},
       {"client_is_sure_of_a_lock_too_long", "a holder believes in its lock when its lease is over", 1000},

@@ -3,7 +3,7 @@
 #include <functional>
 #include <memory>
 
-#include "client/session/sequence.h"
+#include "client/cpp/session/sequence.h"
 #include "tests/sim/kept_lease.h"
 
 namespace holdfast::sim {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "net/frame_assembler.h"
-#include "rpc/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
 #include "schema/fields.h"
 #include "server/client_connections.h"
 #include "server/protocols.h"

@@ -29,18 +29,18 @@ EDGES = {
     "net": {"base", "tls"},
     "peer": {"base", "schema", "net", "node/ports", "node/lifetime.h", "raft", "tls/sha256.h"},
     "rpc": {"base", "node", "state", "raft", "schema/instance.h"} | DOMAINS,
-    "rpc/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
-    "rpc/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
-    "rpc/http": {"base", "schema", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
-    "rpc/http/transport": {"base", "net", "node/lifetime.h", "tls/sha256.h"},
-    "rpc/dns": {"base", "registry"},
-    "rpc/consul": {"base", "net", "state", "config", "registry"},
-    "rpc/consul/filter": {"base", "registry/catalog/records.h"},
-    "client/session": {"base"},
+    "rpc/protocols/capnp": {"base", "schema", "net", "node", "state", "raft"} | DOMAINS,
+    "rpc/protocols/etcd": {"base", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
+    "rpc/protocols/http": {"base", "schema", "net", "node", "state", "raft", "tls/sha256.h"} | DOMAINS,
+    "rpc/protocols/http/transport": {"base", "net", "node/lifetime.h", "tls/sha256.h"},
+    "rpc/protocols/dns": {"base", "registry"},
+    "rpc/protocols/consul": {"base", "net", "state", "config", "registry"},
+    "rpc/protocols/consul/filter": {"base", "registry/catalog/records.h"},
+    "client/cpp/session": {"base"},
     "client": {"base", "schema", "tls", "net", "holdfast"},
-    "client/include": {"holdfast"},
-    "bench": {"base", "schema", "net", "holdfast", "client/link/encryption.h"},
-    "bench/compare": {"base", "rpc/etcd/api"},
+    "client/cpp/include": {"holdfast"},
+    "bench": {"base", "schema", "net", "holdfast", "client/cpp/link/encryption.h"},
+    "bench/compare": {"base", "rpc/protocols/etcd/api"},
     # Backups and certificates are read and made where they lie, without a member.
     "cli": {"holdfast", "base/digest.h", "base/event_types.h", "base/instance_address.h", "base/setting_value.h",
             "base/endpoint.h", "base/help_layout.h", "base/instance_choice.h", "base/limits.h", "base/read_file.h", "base/sizes.h",
@@ -53,21 +53,21 @@ EDGES = {
 }
 # What a folder may name of its own module, if not all of it.
 OWN_MODULE = {
-    "client/session": r"client/session/",  # knows no network
+    "client/cpp/session": r"client/cpp/session/",  # knows no network
     "rpc": r"rpc/((accounts|reads|events|auth|catalog|probes|methods|stages)/)?[^/]+$",  # knows no protocol
-    "rpc/etcd": r"rpc/((etcd|reads|events|auth|methods)/)?[^/]+$|rpc/etcd/api/",
-    "rpc/http": r"rpc/(?!consul/)",  # rpc/consul links to rpc/http
-    "rpc/http/transport": r"rpc/http/transport/",  # independent of the endpoints and the call layer
-    "rpc/dns": r"rpc/((dns|methods)/)?[^/]+$",
-    "rpc/consul/filter": r"rpc/consul/(filter/|record_values.h|node_names.h)",
+    "rpc/protocols/etcd": r"rpc/((protocols/etcd|reads|events|auth|methods)/)?[^/]+$|rpc/protocols/etcd/api/",
+    "rpc/protocols/http": r"rpc/(?!protocols/consul/)",  # rpc/protocols/consul links to rpc/protocols/http
+    "rpc/protocols/http/transport": r"rpc/protocols/http/transport/",  # independent of the endpoints and the call layer
+    "rpc/protocols/dns": r"rpc/((protocols/dns|methods)/)?[^/]+$",
+    "rpc/protocols/consul/filter": r"rpc/protocols/consul/(filter/|record_values.h|node_names.h)",
 }
 # Others' headers, and the folders that may include them.
 THIRD_PARTY = {
     "sqlite3.h": {"storage"},
     "asio": {"net", "peer", "client", "server", "bench/fleet", "examples/coroutine_service"},
-    "kj/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "rpc/consul", "client", "server", "state", "bench",
-            "cli/users"},
-    "capnp/": {"schema", "net", "peer", "rpc/capnp", "rpc/http", "client", "server", "state", "storage"},
+    "kj/": {"schema", "net", "peer", "rpc/protocols/capnp", "rpc/protocols/http", "rpc/protocols/consul", "client",
+            "server", "state", "bench", "cli/users"},
+    "capnp/": {"schema", "net", "peer", "rpc/protocols/capnp", "rpc/protocols/http", "client", "server", "state", "storage"},
     "argon2.h": {"server"},
     "jose/": {"server"},
     "crypt.h": {"server/import"},
@@ -75,15 +75,15 @@ THIRD_PARTY = {
     "toml++/": {"server", "cli"},
     "yaml.h": {"cli", "server/etcd"},
     "CLI/": {"server", "cli", "examples", "bench"},
-    "nlohmann/": {"config", "server/import", "rpc/http", "rpc/consul", "cli", "examples", "bench"},
+    "nlohmann/": {"config", "server/import", "rpc/protocols/http", "rpc/protocols/consul", "cli", "examples", "bench"},
     "nghttp2/": {"net/http2", "cli/etcd", "bench"},
-    "google/": {"rpc/etcd", "rpc/http", "server/import"},
-    "simdjson.h": {"rpc/http"},
-    "prometheus/": {"rpc/http"},
-    "ldns/": {"rpc/dns", "server"},
+    "google/": {"rpc/protocols/etcd", "rpc/protocols/http", "server/import"},
+    "simdjson.h": {"rpc/protocols/http"},
+    "prometheus/": {"rpc/protocols/http"},
+    "ldns/": {"rpc/protocols/dns", "server"},
     "curl/": {"server/probes"},
-    "re2/": {"rpc/consul/filter"},
-    "zlib.h": {"rpc/consul"},
+    "re2/": {"rpc/protocols/consul/filter"},
+    "zlib.h": {"rpc/protocols/consul"},
     "openssl/": {"tls", "cli/etcd", "cli/users"},
     "utf8": {"base"},
     "tl/": {"client", "cli", "examples", "bench"},
@@ -103,8 +103,8 @@ BANNED = [
     (r"\[=\]", "a capture names what it takes", set()),
     (r"\bTODO\b|\bFIXME\b|\bXXX\b", "what is unfinished is an issue, not a comment", set()),
 ]
-KNOW_SERVICE_CONTEXT = {f"rpc/{name}" for name in ("service_context", "protocol_context", "capnp/api_server", "call_layer", "call",
-                                                   "pending", "stages/execution")}
+KNOW_SERVICE_CONTEXT = {f"rpc/{name}" for name in ("service_context", "protocol_context", "protocols/capnp/api_server", "call_layer",
+                                                   "call", "pending", "stages/execution")}
 BANNED_NAMES = re.compile(r"(^|_)(util|utils|misc|helper|helpers|common)(_|\.|$)")
 # A function of production code longer than this hides two.
 MAX_FUNCTION = 70

@@ -29,11 +29,13 @@ class Rules(unittest.TestCase):
     def test_an_edge_that_is_not_allowed_is_seen(self):
         for name, line in [("raft/a.cc", '#include "state/machine.h"'), ("lock/a.h", '#include "lease/lease_table.h"'),
                            ("node/a.cc", "#include <sqlite3.h>"), ("cli/a.cc", '#include "base/result.h"'),
-                           ("storage/a.cc", '#include "state/machine.h"'), ("client/session/a.h", '#include "net/connect.h"'),
-                           ("client/session/a.h", '#include "client/calls/call.h"'), ("rpc/http/a.cc", '#include "rpc/consul/api.h"'),
-                           *(("rpc/http/transport/a.cc", f'#include "{header}"')
-                             for header in ("rpc/http/routes.h", "rpc/call.h", "rpc/etcd/method.h", "node/node.h", "schema/error.h")),
-                           ("rpc/a.h", '#include "rpc/capnp/server.h"'), ("rpc/a.cc", '#include "schema/api.capnp.h"'),
+                           ("storage/a.cc", '#include "state/machine.h"'), ("client/cpp/session/a.h", '#include "net/connect.h"'),
+                           ("client/cpp/session/a.h", '#include "client/cpp/calls/call.h"'),
+                           ("rpc/protocols/http/a.cc", '#include "rpc/protocols/consul/api.h"'),
+                           *(("rpc/protocols/http/transport/a.cc", f'#include "{header}"')
+                             for header in ("rpc/protocols/http/routes.h", "rpc/call.h", "rpc/protocols/etcd/method.h",
+                                            "node/node.h", "schema/error.h")),
+                           ("rpc/a.h", '#include "rpc/protocols/capnp/server.h"'), ("rpc/a.cc", '#include "schema/api.capnp.h"'),
                            ("rpc/a.cc", '#include "net/connect.h"'), ("rpc/a.cc", "#include <kj/async.h>"),
                            ("state/operations/put.h", '#include "schema/command.capnp.h"'), ("raft/a.cc", "#include <spdlog/spdlog.h>")]:
             self.assertTrue(self.breaches(check.include_edges, {name: line + "\n"}), (name, line))
@@ -61,8 +63,8 @@ class Rules(unittest.TestCase):
         for name, line in [("raft/a.cc", '#include "base/ids.h"'), ("state/a.h", '#include "lock/lock_table.h"'),
                            ("storage/a.cc", "#include <sqlite3.h>"), ("cli/a.cc", "#include <holdfast/client.h>"),
                            ("storage/a.cc", '#include "state/rows.h"'), ("rpc/a.cc", '#include "rpc/call.h"'),
-                           ("rpc/capnp/a.cc", '#include "rpc/call.h"'), ("rpc/capnp/a.cc", "#include <capnp/message.h>"),
-                           ("rpc/capnp/a.cc", '#include "net/connect.h"'), ("state/operations/put.h", '#include "state/tables.h"'), ("tests/a.cc", '#include "state/machine.h"')]:
+                           ("rpc/protocols/capnp/a.cc", '#include "rpc/call.h"'), ("rpc/protocols/capnp/a.cc", "#include <capnp/message.h>"),
+                           ("rpc/protocols/capnp/a.cc", '#include "net/connect.h"'), ("state/operations/put.h", '#include "state/tables.h"'), ("tests/a.cc", '#include "state/machine.h"')]:
             self.assertFalse(self.breaches(check.include_edges, {name: line + "\n"}), (name, line))
 
     def test_the_files_of_the_console_are_checked(self):
@@ -118,7 +120,7 @@ class Rules(unittest.TestCase):
 
     def test_only_the_wiring_and_the_call_may_know_the_service_context(self):
         for line in ("void f(ServiceContext& context);\n", '#include "rpc/service_context.h"\n'):
-            self.assertTrue(self.breaches(check.one_way_in, {"rpc/etcd/a.cc": line}))
+            self.assertTrue(self.breaches(check.one_way_in, {"rpc/protocols/etcd/a.cc": line}))
             self.assertTrue(self.breaches(check.one_way_in, {"rpc/methods/a.cc": line}))
             self.assertFalse(self.breaches(check.one_way_in, {"rpc/call.cc": line, "server/a.cc": line}))
 

@@ -106,14 +106,14 @@ class Tree:
     def lone_headers(self):
         """Headers that none of our files includes before other headers of ours: nothing else shows that they include all they need."""
         first = {match.group(1) for text in self.texts.values() if (match := OWN_INCLUDE.search(text))}
-        return [name for name in self.wanted if name.endswith(".h") and name.removeprefix("client/include/") not in first]
+        return [name for name in self.wanted if name.endswith(".h") and name.removeprefix("client/cpp/include/") not in first]
 
 
 class Clang:
     def __init__(self, root, build, tree):
         self.root, self.tree, self.work = root, tree, build / "clang"
         self.work.mkdir(parents=True, exist_ok=True)
-        self.flags = [*FLAGS, f"-I{root}", f"-I{root}/client/include", "-isystem", f"{build}/generated", "-isystem",
+        self.flags = [*FLAGS, f"-I{root}", f"-I{root}/client/cpp/include", "-isystem", f"{build}/generated", "-isystem",
                       f"{build}/generated/schema"]
         self.overlay = capnp_overlay(root)
         names = "|".join(re.escape(name) for name in tree.texts if name not in tree.exempt)

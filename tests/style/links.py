@@ -24,7 +24,7 @@ import unicodedata
 import urllib.parse
 
 SOURCE_SUFFIXES = (".h", ".cc", ".capnp", ".md")
-INSTALLED_HEADERS = "client/include"
+INSTALLED_HEADERS = "client/cpp/include"
 API_SCHEMA = "schema/api.capnp"
 
 FENCE = re.compile(r"\s*(?:(?:[-*+]|\d+[.)])\s+)?(`{3,}(?=[^`]*$)|~{3,})")

@@ -18,7 +18,7 @@ TREE = {
     "net/socket.cc": "",
     "net/capnp/direct_calls.h": "",
     "config/table.h": "",
-    "client/include/holdfast/client.h": "",
+    "client/cpp/include/holdfast/client.h": "",
     "schema/api.capnp": "interface Handle {}\ninterface Config {\n  get @0 (key :Data) -> ();\n}\n",
 }
 

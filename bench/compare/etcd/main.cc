@@ -16,8 +16,8 @@
 #include "bench/pace.h"
 #include "bench/report.h"
 #include "bench/run.h"
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/leases.pb.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/leases.pb.h"
 
 /// holdfast-load-etcd: put, get and lock as holdfast-bench has them, for etcd.
 namespace {

@@ -1,4 +1,4 @@
-#include "client/session/claim.h"
+#include "client/cpp/session/claim.h"
 
 #include <memory>
 

@@ -1,4 +1,4 @@
-#include "client/session/endpoints.h"
+#include "client/cpp/session/endpoints.h"
 
 #include <set>
 

@@ -1,4 +1,4 @@
-#include "client/session/lease.h"
+#include "client/cpp/session/lease.h"
 
 #include "tests/catch.h"
 

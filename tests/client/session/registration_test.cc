@@ -1,4 +1,4 @@
-#include "client/session/registration.h"
+#include "client/cpp/session/registration.h"
 
 #include <memory>
 

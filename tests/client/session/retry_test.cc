@@ -1,4 +1,4 @@
-#include "client/session/retry.h"
+#include "client/cpp/session/retry.h"
 
 #include "tests/catch.h"
 

@@ -1,4 +1,4 @@
-#include "client/session/search.h"
+#include "client/cpp/session/search.h"
 
 #include "tests/catch.h"
 

@@ -1,4 +1,4 @@
-#include "client/session/sequence.h"
+#include "client/cpp/session/sequence.h"
 
 #include "tests/catch.h"
 

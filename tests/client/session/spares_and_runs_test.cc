@@ -1,7 +1,7 @@
 #include <memory>
 
-#include "client/session/claim.h"
-#include "client/session/lease.h"
+#include "client/cpp/session/claim.h"
+#include "client/cpp/session/lease.h"
 #include "tests/catch.h"
 
 /// Spare leases, deferred runs and the maximum hold time.

@@ -1,4 +1,4 @@
-#include "client/session/watch_position.h"
+#include "client/cpp/session/watch_position.h"
 
 #include "tests/catch.h"
 

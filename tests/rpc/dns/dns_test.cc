@@ -8,8 +8,8 @@
 #define HAVE_STDBOOL_H 1  // or ldns makes macros of bool, true and false
 #include <ldns/ldns.h>
 
-#include "rpc/dns/rate_limit.h"
-#include "rpc/dns/zone.h"
+#include "rpc/protocols/dns/rate_limit.h"
+#include "rpc/protocols/dns/zone.h"
 #include "tests/catch.h"
 #include "tests/rpc/dns/queries.h"
 

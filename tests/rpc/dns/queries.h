@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "rpc/dns/message.h"
-#include "rpc/dns/zone.h"
+#include "rpc/protocols/dns/message.h"
+#include "rpc/protocols/dns/zone.h"
 
 /// Queries as bytes, written without ldns.
 namespace holdfast::rpc::dns {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/etcd/method.h"
+#include "rpc/protocols/etcd/method.h"
 #include "tests/catch.h"
 #include "tests/rpc/cluster.h"
 

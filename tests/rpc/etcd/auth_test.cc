@@ -1,5 +1,5 @@
-#include "rpc/etcd/api/auth.pb.h"
-#include "rpc/etcd/api/health.pb.h"
+#include "rpc/protocols/etcd/api/auth.pb.h"
+#include "rpc/protocols/etcd/api/health.pb.h"
 #include "tests/rpc/etcd/asked.h"
 
 /// Without users there is nothing to log in to.

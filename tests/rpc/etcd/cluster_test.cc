@@ -1,5 +1,5 @@
-#include "rpc/etcd/api/members.pb.h"
 #include "rpc/methods/membership.h"
+#include "rpc/protocols/etcd/api/members.pb.h"
 #include "tests/rpc/etcd/asked.h"
 
 /// Who takes part, as etcd's clients see and change it.

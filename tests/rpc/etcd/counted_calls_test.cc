@@ -1,9 +1,9 @@
 #include <string>
 
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/locks.pb.h"
-#include "rpc/etcd/api/watch.pb.h"
-#include "rpc/etcd/counted_call.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/locks.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/counted_call.h"
 #include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 

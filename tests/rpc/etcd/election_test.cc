@@ -1,4 +1,4 @@
-#include "rpc/etcd/api/elections.pb.h"
+#include "rpc/protocols/etcd/api/elections.pb.h"
 #include "tests/rpc/etcd/queues.h"
 
 /// etcd's Election: a recipe over keys that its clients run, too.

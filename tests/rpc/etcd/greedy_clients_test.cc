@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/watch.pb.h"
-#include "rpc/etcd/grpc_service.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/grpc_service.h"
 #include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 #include "tests/rpc/etcd/http2_frames.h"

@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "bench/compare/http2_session.h"
 #include "net/byte_stream.h"
-#include "rpc/etcd/status.h"
+#include "rpc/protocols/etcd/status.h"
 
 namespace holdfast::test {
 

@@ -2,9 +2,9 @@
 #include <string>
 #include <vector>
 
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/locks.pb.h"
-#include "rpc/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/locks.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
 #include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 

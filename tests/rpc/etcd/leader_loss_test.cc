@@ -2,8 +2,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
 #include "tests/catch.h"
 #include "tests/rpc/etcd/grpc_server.h"
 

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "rpc/etcd/api/leases.pb.h"
+#include "rpc/protocols/etcd/api/leases.pb.h"
 #include "tests/rpc/etcd/watches.h"
 
 /// etcd's leases, rule by rule.

@@ -1,4 +1,4 @@
-#include "rpc/etcd/api/locks.pb.h"
+#include "rpc/protocols/etcd/api/locks.pb.h"
 #include "tests/rpc/etcd/queues.h"
 
 /// etcd's Lock: a recipe over keys that its clients run, too.

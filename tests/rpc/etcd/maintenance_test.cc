@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "rpc/etcd/api/maintenance.pb.h"
+#include "rpc/protocols/etcd/api/maintenance.pb.h"
 #include "tests/rpc/etcd/asked.h"
 #include "tls/sha256.h"
 

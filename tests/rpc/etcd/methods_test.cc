@@ -1,4 +1,4 @@
-#include "rpc/etcd/method.h"
+#include "rpc/protocols/etcd/method.h"
 #include "tests/catch.h"
 
 namespace holdfast::rpc::etcd {

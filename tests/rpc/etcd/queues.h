@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "rpc/etcd/api/leases.pb.h"
+#include "rpc/protocols/etcd/api/leases.pb.h"
 #include "tests/rpc/etcd/watches.h"
 
 namespace holdfast::test {

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "rpc/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
 #include "tests/rpc/etcd/keys.h"
 
 namespace holdfast::test {

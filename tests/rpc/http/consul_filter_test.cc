@@ -2,8 +2,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/consul/filter/filter.h"
-#include "rpc/consul/uuid.h"
+#include "rpc/protocols/consul/filter/filter.h"
+#include "rpc/protocols/consul/uuid.h"
 #include "tests/catch.h"
 
 namespace holdfast::rpc::consul {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "rpc/etcd/method.h"
+#include "rpc/protocols/etcd/method.h"
 #include "tests/catch.h"
 #include "tests/rpc/http/connections.h"
 

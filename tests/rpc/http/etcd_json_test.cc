@@ -4,10 +4,10 @@
 #include <string>
 
 #include "base/text.h"
-#include "rpc/etcd/api/keys.pb.h"
-#include "rpc/etcd/method.h"
-#include "rpc/http/gateway/etcd_json.h"
-#include "rpc/http/gateway/etcd_paths.h"
+#include "rpc/protocols/etcd/api/keys.pb.h"
+#include "rpc/protocols/etcd/method.h"
+#include "rpc/protocols/http/gateway/etcd_json.h"
+#include "rpc/protocols/http/gateway/etcd_paths.h"
 #include "tests/catch.h"
 
 namespace holdfast::rpc::http {

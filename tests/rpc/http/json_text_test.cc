@@ -1,8 +1,8 @@
-#include "rpc/http/json_text.h"
+#include "rpc/protocols/http/json_text.h"
 
 #include <string>
 
-#include "rpc/http/gateway/etcd_json.h"
+#include "rpc/protocols/http/gateway/etcd_json.h"
 #include "tests/catch.h"
 #include "tests/growth.h"
 

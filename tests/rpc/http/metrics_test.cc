@@ -1,7 +1,7 @@
 #include <string>
 
-#include "rpc/etcd/counted_call.h"
-#include "rpc/http/metrics/metrics.h"
+#include "rpc/protocols/etcd/counted_call.h"
+#include "rpc/protocols/http/metrics/metrics.h"
 #include "tests/catch.h"
 #include "tests/rpc/calls.h"
 #include "tests/rpc/http/connections.h"

@@ -1,4 +1,4 @@
-#include "rpc/http/v1/native_json.h"
+#include "rpc/protocols/http/v1/native_json.h"
 
 #include <capnp/message.h>
 

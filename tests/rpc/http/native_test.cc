@@ -4,10 +4,10 @@
 #include <optional>
 #include <set>
 
-#include "rpc/http/routes.h"
-#include "rpc/http/transport/channel.h"
-#include "rpc/http/transport/request.h"
-#include "rpc/http/v1/native_methods.h"
+#include "rpc/protocols/http/routes.h"
+#include "rpc/protocols/http/transport/channel.h"
+#include "rpc/protocols/http/transport/request.h"
+#include "rpc/protocols/http/v1/native_methods.h"
 #include "schema/streams.capnp.h"
 #include "tests/catch.h"
 #include "tests/rpc/cluster.h"

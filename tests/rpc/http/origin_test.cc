@@ -1,8 +1,8 @@
-#include "rpc/http/origin.h"
+#include "rpc/protocols/http/origin.h"
 
 #include <vector>
 
-#include "rpc/http/route_table.h"
+#include "rpc/protocols/http/route_table.h"
 #include "tests/catch.h"
 
 namespace holdfast::rpc::http {

@@ -1,4 +1,4 @@
-#include "rpc/http/transport/request_framing.h"
+#include "rpc/protocols/http/transport/request_framing.h"
 
 #include <string>
 #include <string_view>

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "rpc/call_sequence.h"
-#include "rpc/etcd/method.h"
-#include "rpc/http/gateway/etcd_json.h"
-#include "rpc/http/gateway/etcd_paths.h"
-#include "rpc/http/v1/native_json.h"
-#include "rpc/http/v1/native_methods.h"
+#include "rpc/protocols/etcd/method.h"
+#include "rpc/protocols/http/gateway/etcd_json.h"
+#include "rpc/protocols/http/gateway/etcd_paths.h"
+#include "rpc/protocols/http/v1/native_json.h"
+#include "rpc/protocols/http/v1/native_methods.h"
 #include "schema/error.h"
 #include "tests/catch.h"
 #include "tests/rpc/http/http2_client.h"

@@ -2,7 +2,7 @@
 #include <string>
 #include <utility>
 
-#include "rpc/etcd/api/watch.pb.h"
+#include "rpc/protocols/etcd/api/watch.pb.h"
 #include "tests/catch.h"
 #include "tests/rpc/http/http2_client.h"
 #include "tests/rpc/http/rights_walk.h"

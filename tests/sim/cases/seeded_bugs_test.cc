@@ -20,7 +20,7 @@ std::set<std::string> hooks() {
   static const std::regex hook("HOLDFAST_SEEDED_BUG\\((\\w+)\\)");
   std::set<std::string> names;
   for (const char* module : {"base", "raft", "lease", "lock", "registry", "config", "auth", "state", "node",
-                             "peer", "rpc", "storage", "client/session"}) {
+                             "peer", "rpc", "storage", "client/cpp/session"}) {
     for (const auto& entry : fs::recursive_directory_iterator(fs::path(HOLDFAST_SOURCE_DIR) / module)) {
       const fs::path& path = entry.path();
       const bool source = path.extension() == ".cc" || path.extension() == ".h";

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "client/session/registration.h"
+#include "client/cpp/session/registration.h"
 #include "tests/sim/clients/line.h"
 #include "tests/sim/clients/renewer.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "client/session/search.h"
+#include "client/cpp/session/search.h"
 #include "rpc/methods.h"
 #include "tests/sim/clock.h"
 #include "tests/sim/member.h"

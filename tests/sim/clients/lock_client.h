@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "client/session/claim.h"
+#include "client/cpp/session/claim.h"
 #include "tests/sim/clients/line.h"
 #include "tests/sim/clients/renewer.h"
 

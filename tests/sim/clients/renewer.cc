@@ -3,7 +3,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/session/retry.h"
+#include "client/cpp/session/retry.h"
 
 namespace holdfast::sim {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <memory>
 
-#include "client/session/lease.h"
+#include "client/cpp/session/lease.h"
 #include "tests/sim/clients/line.h"
 
 namespace holdfast::sim {

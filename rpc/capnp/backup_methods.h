@@ -1,9 +1,0 @@
-#pragma once
-
-#include "rpc/capnp/api_method.h"
-
-namespace holdfast::rpc {
-
-kj::Promise<void> answer_backup(ClientConnection& connection, RawContext context);
-
-}  // namespace holdfast::rpc

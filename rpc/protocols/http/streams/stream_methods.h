@@ -1,0 +1,18 @@
+#pragma once
+
+#include <kj/async.h>
+#include <kj/compat/http.h>
+
+#include <string>
+#include <string_view>
+
+#include "rpc/protocols/http/client.h"
+#include "rpc/protocols/http/v1/native_methods.h"
+
+namespace holdfast::rpc::http {
+
+/// Serves a method of schema/streams.capnp. `body` and `token` are read before the function returns.
+kj::Promise<void> serve_stream(Client& client, const NativeMethod& method, std::string_view body,
+                               const std::string& token, Response& response);
+
+}  // namespace holdfast::rpc::http
