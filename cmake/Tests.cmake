@@ -56,7 +56,8 @@ endfunction()
 # one slot (ctest's PROCESSORS), and a test that computes takes more.
 
 # holdfast_background_test(LABEL NAME COMMAND...): runs a compiler or an analyzer that starts no server. With a low priority,
-# it uses the CPU time that other tests leave idle, and cannot starve their servers.
+# it uses the CPU time that other tests leave idle, and cannot starve their servers. It can wait minutes for that time, so the
+# command must have no timeout of its own. That excludes NpmInstall.cmake.
 function(holdfast_background_test label name)
   add_test(NAME ${name} COMMAND nice ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES LABELS ${label} COST 100 TIMEOUT 5000)

@@ -18,6 +18,7 @@ FAILURE_OUTPUT = re.compile(r": FAILED:$|^FAILED \(|^SUMMARY: \w+Sanitizer", re.
 # The first line of a failure in Catch2, unittest, the sanitizers, Surefire, Go and Node.js.
 FAILURE_START = re.compile(r": FAILED:$|^(FAIL|ERROR): |ERROR: \w+Sanitizer|<<< (FAILURE|ERROR)!|^ *--- FAIL: |^ *not ok \d")
 EXCERPT_LINES = 18
+FAILED_FIXTURE = "Failed test dependencies:"
 TRUNCATED_OUTPUT = "test output was removed since it exceeds the threshold"
 
 
@@ -65,7 +66,8 @@ def print_list(title: str, lines: list[str]) -> None:
 
 def print_failures(tests: list[Test]) -> None:
     """Repeats the cause of the first failures, because a CI system may show only the end of a long log."""
-    for test in [test for test in tests if test.result == "failed"][:3]:
+    failed = [test for test in tests if test.result == "failed" and not test.output.startswith(FAILED_FIXTURE)]
+    for test in failed[:3]:
         lines = [line[:200] for line in test.output.splitlines() if line.strip()]
         start = next((at for at, line in enumerate(lines) if FAILURE_START.search(line)), -EXCERPT_LINES)
         if lines:

@@ -19,7 +19,8 @@ holdfast_lint_test(unchecked_files ${python} tests/style/unchecked.py)
 
 # These checks first download or compile their dependencies.
 set(npm_tools ${CMAKE_BINARY_DIR}/sdk/js/tools)
-holdfast_background_test(style "style: javascript" ${python} tests/style/javascript.py ${npm_tools})
+add_test(NAME "style: javascript" COMMAND ${python} tests/style/javascript.py ${npm_tools} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties("style: javascript" PROPERTIES LABELS style TIMEOUT 1200 PROCESSORS 3)
 holdfast_background_test(style "style: go_benchmarks_vet" ${python} tests/style/check.py go_benchmarks_vet)
 set_tests_properties("style: go_benchmarks_vet" PROPERTIES RESOURCE_LOCK go_cache)
 holdfast_process_tests(style chart)

@@ -129,6 +129,12 @@ class Report(InDirectory):
         self.assertEqual(self.report(tests + "add_test(missing ./missing)\n"), (1, "0 passed, 3 failed, 0 skipped"))
         self.assertIn("Failed tests:\n  missing\n  setup\n  user\n", self.output)
 
+    def test_the_summary_shows_the_output_of_a_failed_fixture_instead_of_its_users(self):
+        users = "".join(shell_test(f"user {number}", "true", "FIXTURES_REQUIRED f") for number in range(4))
+        self.report(users + shell_test("setup", "echo the cause && false", "FIXTURES_SETUP f"))
+        self.assertIn("From the output of setup:\n  the cause\n", self.output)
+        self.assertNotIn("From the output of user", self.output)
+
     def test_a_skip_line_hides_no_failed_assertion(self):
         script, properties = "echo skipped: a case: no root", 'SKIP_REGULAR_EXPRESSION "skipped: "'
         self.assertEqual(self.report(shell_test("tls: a case", script, properties)), (0, "0 passed, 0 failed, 1 skipped"))

@@ -1,6 +1,6 @@
 set(build ${CMAKE_BINARY_DIR}/sdk/js)
-holdfast_background_test(sdk "sdk js only: build" ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
-set_tests_properties("sdk js only: build" PROPERTIES FIXTURES_SETUP sdk_js)
+add_test(NAME "sdk js only: build" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build.sh ${build})
+set_tests_properties("sdk js only: build" PROPERTIES LABELS sdk FIXTURES_SETUP sdk_js TIMEOUT 1200 PROCESSORS 3 COST 100)
 
 file(GLOB files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.mjs)
 foreach(file ${files})
