@@ -76,8 +76,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(holdfast_warnings INTERFACE -Wno-subobject-linkage -Wno-shadow)
   endif()
 else()
-  # KJ_ASSERT_NONNULL is such an expression.
-  target_compile_options(holdfast_warnings INTERFACE -Wno-gnu-statement-expression)
+  # KJ_ASSERT_NONNULL is such an expression, and Catch2's macros use __COUNTER__.
+  target_compile_options(holdfast_warnings INTERFACE -Wno-gnu-statement-expression -Wno-c2y-extensions)
   if(CMAKE_UNITY_BUILD)
     # A local name may match a name in the unnamed namespace of another source of the same unit.
     target_compile_options(holdfast_warnings INTERFACE -Wno-shadow)
