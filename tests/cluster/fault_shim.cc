@@ -42,6 +42,7 @@ struct Faults {
   std::atomic<std::int64_t> directory_sync_error;
   std::atomic<std::int64_t> read_error;
   std::atomic<std::int64_t> size_error;
+  std::atomic<std::int64_t> fatal_sync;  ///< the process is killed when it starts its Nth sync, unless 0
 };
 
 const Faults& faults() {
@@ -63,6 +64,11 @@ timespec to_timespec(std::int64_t time) { return {time / kSecond, time % kSecond
 void delay_sync() {
   for (std::int64_t waited = 0; waited < faults().sync_time; waited += kSyncStep)
     poll(nullptr, 0, kSyncStep / 1'000'000);
+}
+
+void count_sync() {
+  static std::atomic<std::int64_t> syncs;
+  if (++syncs == faults().fatal_sync) kill(getpid(), SIGKILL);
 }
 
 /// Returns whether an operation on `path` must fail, and then sets errno.
@@ -112,11 +118,13 @@ bool is_loaded = false;
 
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): glibc uses reserved names
 int fsync(int file) {
+  count_sync();
   delay_sync();
   return sync_fails(file) ? -1 : original<fsync>("fsync")(file);
 }
 
 int fdatasync(int file) {
+  count_sync();
   delay_sync();
   return sync_fails(file) ? -1 : original<fdatasync>("fdatasync")(file);
 }

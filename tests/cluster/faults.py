@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from cluster import BIN, Cluster
 
 FIELDS = ("sync_time", "wall_offset", "monotonic_stop", "wall_stop", "manual_time",
-          "lock_error", "directory_sync_error", "read_error", "size_error")
+          "lock_error", "directory_sync_error", "read_error", "size_error", "fatal_sync")
 HUNG = 3600  # the time of a sync that does not return during a test
 
 

@@ -11,6 +11,8 @@ OPTIONAL_TABLES = ("maintenance", "departures", "users", "roles", "tokens", "loc
                    "quotas", "revocations", "rules", "issuers")
 LOGIN_OWNER = -1
 PASSWORD = "the password of every stored user"
+# Only the killed leader has these keys in its log.
+UNACKNOWLEDGED, UNACKNOWLEDGED_WRITES = "unacknowledged/", 5
 META = ("revision", "config_revision", "history_first_revision", "last_token", "auth_mode")
 
 Row = dict[str, Any]
