@@ -55,7 +55,7 @@ class StoredDataTest(unittest.TestCase):
             self.check_users(cluster)
 
     def check_goes_on(self, cluster):
-        """What is written, and a lock that is handed on to who waited for it in the release's time, survive kill -9."""
+        """A new write survives kill -9, and so does a grant to a waiter that the release queued."""
         [queued] = cluster.ok("locks", "queued")["locks"]
         self.assertEqual([waiter["owner"] for waiter in queued["queue"]], ["second", "third"])
         cluster.ok("lease", "revoke", queued["holders"][0]["lease"])
