@@ -128,6 +128,7 @@ class KilledMembers(checks.StoredDataTest):
                     if cluster.try_migration():
                         break
                     self.assertIn("no space", "".join(map(cluster.log, cluster.names)))
+                self.assertGreater(free, 0, "no member ran out of space")
                 cluster.leave_free(DISK_MEBIBYTES * 1024 * 1024)
                 cluster.restart(signal.SIGKILL)
                 self.check_members(cluster)
