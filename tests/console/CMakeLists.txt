@@ -27,3 +27,6 @@ foreach(file ${files})
   set_tests_properties("console: ${name}" PROPERTIES SKIP_RETURN_CODE 77 COST 20 RESOURCE_LOCK browser_${lock})
   math(EXPR lock "1 - ${lock}")
 endforeach()
+
+# Chromium copies 45 MB of requests to its debugging connection, so the duration of a step depends on the free CPU time.
+set_tests_properties("console: large_rollback" PROPERTIES RUN_SERIAL ON COST 1000)

@@ -5,6 +5,7 @@ import { MARKUP, checkView, expectFailedRequests, openPage, startCluster } from 
 import { incidentFixtures } from "./incident_fixtures.mjs";
 import { assertStored, button, expectDiff, get, put } from "./keys_fixtures.mjs";
 import { displayedArguments, expectRows } from "./page_text.mjs";
+import { allowSplit, countWrites, preview, previewRestoring } from "./rollback_fixtures.mjs";
 
 const cluster = await startCluster();
 const { grant, consul, holdConsulLock } = incidentFixtures(cluster);
@@ -13,14 +14,6 @@ const CONSUL_LOCK_FLAGS = "3304740253564472344";
 const transact = (then) => cluster.call("config/transact", { transaction: { then } });
 const valuesOf = async (prefix) =>
   (await cluster.call("config/get", { get: { range: { prefix } } })).entries.map(({ value }) => value);
-
-async function preview(page, revision) {
-  await button(page, `Roll back the folder to revision ${revision}`).first().click();
-  const dialog = page.getByRole("dialog");
-  // The preview moves the dialog's buttons, and a click is lost if its target moves during the click.
-  await dialog.locator(".keys-preview").first().waitFor();
-  return dialog;
-}
 
 test("a rollback changes what the preview shows, and skips held keys unless they are included", async (t) => {
   const [live, ended] = [await grant(), await grant()];
@@ -108,54 +101,6 @@ test("a key that becomes held after the preview stops the whole rollback", async
   await dialog.waitFor({ state: "detached" });
   assert.deepEqual(await valuesOf("race/"), ["old", "held"]);
 });
-
-/** Creates and deletes the keys, and opens the preview of the rollback that restores them. */
-async function previewRestoring(t, target, folder, count, value) {
-  const keys = Array.from({ length: count }, (_, i) => `${folder}${100_000 + i}`);
-  for (let i = 0; i < count; i += 100) {
-    const then = keys.slice(i, i + 100).map((key) => ({ put: { key, value } }));
-    await target.call("config/transact", { transaction: { then } });
-  }
-  const { revision } = await target.call("config/delete", { delete: { range: { prefix: folder } } });
-  const page = await openPage(t, target, `#/keys/${folder}`);
-  const dialog = await preview(page, revision);
-  await button(dialog, "Just before this change").click();
-  return { page, dialog, keys };
-}
-
-/** Returns the number of keys in the folder, and the number of revisions at which they were written. */
-async function countWrites(target, folder) {
-  const revisions = [];
-  for (let begin = folder, more = true; more; ) {
-    const page = await target.call("config/get", { get: { range: { begin, end: `${folder}~` } } });
-    revisions.push(...page.entries.map(({ modRevision }) => modRevision));
-    [begin, more] = [`${page.entries.at(-1)?.key}\0`, page.more];
-  }
-  return { keys: revisions.length, revisions: new Set(revisions).size };
-}
-
-const allowSplit = (dialog) => dialog.getByLabel("Roll back in several transactions").check();
-
-test("a rollback of 10,000 keys that fill most of a request is one revision", async (t) => {
-  const { dialog } = await previewRestoring(t, cluster, "many/", 10_000, "v".repeat(115));
-  await button(dialog, "Roll back 10,000 keys").click();
-  await dialog.waitFor({ state: "detached" });
-  assert.deepEqual(await countWrites(cluster, "many/"), { keys: 10_000, revisions: 1 });
-});
-
-for (const [folder, count, size, revisions] of [["more/", 10_001, 1, 2], ["heavy/", 1000, 15_000, 10]]) {
-  test(`a rollback of ${count} keys of ${size} bytes is split only with the user's consent`, async (t) => {
-    const { page, dialog } = await previewRestoring(t, cluster, folder, count, "v".repeat(size));
-    expectFailedRequests(page, /config\/transact/);
-    const confirm = button(dialog, `Roll back ${count.toLocaleString("en-US")} keys`);
-    await confirm.click();
-    await allowSplit(dialog);
-    assert.deepEqual(await countWrites(cluster, folder), { keys: 0, revisions: 0 });
-    await confirm.click();
-    await dialog.waitFor({ state: "detached" });
-    assert.deepEqual(await countWrites(cluster, folder), { keys: count, revisions });
-  });
-}
 
 test("a split rollback writes nothing before the user has seen the leader's warnings", async (t) => {
   const { page, dialog } = await previewRestoring(t, cluster, "warned/", 200, "v".repeat(10_000));
