@@ -27,19 +27,10 @@ std::optional<Endpoint> find_leader(net::EventLoop& loop, const Endpoint& member
     return loop.run_until(request.send().exclusiveJoin(kj::mv(timeout)));
   };
   auto cluster = connection.bootstrap().castAs<schema::Holdfast>().clusterRequest().send().getCluster();
-  // This needs no right, unlike the status of all.
+  // This request needs no permission.
   const auto self = answer(cluster.selfRequest());
   if (self.getMember().getLeader().size() == 0) return {};
   if (auto leader = parse_endpoint(self.getMember().getLeaderEndpoint().cStr())) return *leader;
-  if (self.getMember().getAuthMode() != schema::Auth::Mode::OFF) return {};
-  // An older member does not say where the leader is.
-  auto request = cluster.statusRequest();
-  request.initCall().setTimeoutMs(kStatusTimeout.count());
-  const auto response = answer(kj::mv(request));
-  for (const auto other : response.getStatus().getMembers()) {
-    if (other.getRole() != schema::Cluster::Role::LEADER) continue;
-    if (auto leader = parse_endpoint(other.getEndpoint().cStr())) return *leader;
-  }
   return {};
 }
 

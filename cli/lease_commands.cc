@@ -95,15 +95,6 @@ int keep_alive(Context& context, const LeaseArguments& arguments) {
 /// An empty `owner` selects all leases.
 client::Result<std::vector<client::LeaseInfo>> leases_of(client::Client& client, const std::string& owner) {
   if (owner.empty()) return client.list_leases();
-  // An older leader omits the owners, so every lease would appear to have none.
-  constexpr std::uint16_t kOwnersLevel = 12;
-  const auto level = client.feature_level();
-  if (!level) return tl::unexpected(level.error());
-  if (*level < kOwnersLevel) {
-    return tl::unexpected(client::Error{
-        client::Errc::kNotEnabled,
-        "--owner needs feature level 12; upgrade all members to 0.6.0 or later, and see holdfast status"});
-  }
   auto leases = client.list_leases();
   const std::string wanted = owner == kNoOwner ? "" : owner;
   if (leases) std::erase_if(*leases, [&](const client::LeaseInfo& lease) { return lease.owner != wanted; });

@@ -188,7 +188,7 @@ int show_top(Context& context, const TopArguments& arguments) {
                                     {"missing", report->missing}};
                       });
   if (!report->missing.empty()) {
-    complain("the report omits the clients of members that did not respond or are older than 0.6.0: " +
+    complain("the report omits the clients of members that did not respond: " +
              joined(report->missing, ", "));
   }
   return kDone;

@@ -112,10 +112,8 @@ Json watcher_json(const client::WatcherInfo& watcher) {
 
 void report_missing_members(const client::WatcherPage& page) {
   if (page.missing.empty()) return;
-  complain(
-      "the watchers on these members are unknown, because the members did not respond or are older than "
-      "0.8.0: " +
-      joined(page.missing, ", "));
+  complain("the watchers on these members are unknown, because the members did not respond: " +
+           joined(page.missing, ", "));
 }
 
 void add_watchers_command(CLI::App& app, Chosen& chosen) {

@@ -15,47 +15,6 @@ namespace holdfast::cli {
 
 namespace {
 
-/// A transaction that writes nothing, but counts against a member's limits exactly as guarded() does. A
-/// delete counts both ends of its range.
-client::Transaction size_probe(Changes changes) {
-  client::Transaction transaction;
-  for (const KeyChange& change : changes) {
-    const std::size_t bytes =
-        change.key.size() + (change.after ? change.after->value.size() : change.key.size() + 1);
-    transaction.compares.push_back(client::has_value(change.key, std::string(bytes, ' ')));
-  }
-  return transaction;
-}
-
-/// Errors: kPermissionDenied if the caller may not write one of the keys.
-client::Result<void> check_permission(client::Client& client, Changes changes) {
-  const auto caller = client.show_auth(client::AuthSubject::kCaller);
-  if (!caller || caller->mode != client::AuthMode::kOn || caller->users.empty()) return {};
-  const auto check_range = [&](const KeyChange& first, const KeyChange& last) {
-    return client.check_right(caller->users.front().name, {client::Right::Kind::kKeys, client::Right::kWrite,
-                                                           first.key, last.key + '\0'});
-  };
-  // A denied range can be missing only keys that do not change, so it is halved until a key is denied.
-  for (std::vector<Changes> ranges = {changes}; !ranges.empty();) {
-    const Changes range = ranges.back();
-    ranges.pop_back();
-    const auto checked = check_range(range.front(), range.back());
-    if (!checked) return {};  // the checks that follow report an outage
-    if (checked->allowed) continue;
-    if (range.size() == 1)
-      return tl::unexpected(client::Error{client::Errc::kPermissionDenied, checked->reason});
-    ranges.push_back(range.subspan(range.size() / 2));
-    ranges.push_back(range.first(range.size() / 2));
-  }
-  return {};
-}
-
-/// For members up to 0.6.0, which have no dry run. Does not cover quotas and disk space.
-client::Result<client::DryRunResult> emulate_dry_run(client::Client& client, Changes changes) {
-  if (const auto fits = client.transact(size_probe(changes)); !fits) return tl::unexpected(fits.error());
-  return check_permission(client, changes).and_then([&] { return check_rules(client, changes); });
-}
-
 /// The dry run of consecutive transactions.
 class Rehearsal {
  public:
@@ -69,8 +28,6 @@ class Rehearsal {
                                               std::to_string(limits::kMostTransactionOperations) + " keys"});
     }
     auto verdict = client_.dry_run(guarded(part), growth_);
-    if (!verdict && verdict.error().code == client::Errc::kNotEnabled)
-      verdict = emulate_dry_run(client_, part);
     if (!verdict) return tl::unexpected(verdict.error());
     for (auto& [step, message] : verdict->violations) {
       if (step < part.size()) violations_.push_back({part[step].get().key, std::move(message)});

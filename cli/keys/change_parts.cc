@@ -10,7 +10,7 @@ namespace holdfast::cli {
 
 namespace {
 
-/// The size of the parts of a split change. Every released version accepts it by default.
+/// The size of the parts of a split change. Members accept it by default.
 constexpr std::size_t kUsualSteps = 128;
 
 /// A rough estimate, which only decides the order. It ignores the key's length, so that both changes of a
@@ -61,7 +61,7 @@ client::Transaction guarded(Changes changes) {
     transaction.compares.push_back(client::at_revision(change.key, change.revision));
     if (change.after) {
       client::PutStep put{change.key, change.after->value, change.after->lease};
-      // Setting flags needs feature level 10, so unchanged flags are not sent.
+      // A put without flags keeps the key's flags.
       if (change.after->flags != (change.before ? change.before->flags : 0)) put.flags = change.after->flags;
       transaction.then.emplace_back(std::move(put));
     } else {

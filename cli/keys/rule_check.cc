@@ -23,17 +23,6 @@ void fill_rule_table(config::RuleTable& table, const std::vector<client::Rule>& 
   static_cast<void>(table.rebuild());
 }
 
-holdfast::Result<void> check_change(const config::RuleTable& table, const KeyChange& change) {
-  const client::LeaseId old_lease = change.before ? change.before->lease : client::LeaseId();
-  if (!change.after) {
-    const bool may_go = old_lease || change.held == HeldBy::kSession;
-    return may_go ? holdfast::Result<void>() : table.check_delete(config::KeyRange::one(change.key));
-  }
-  if (auto valid = table.check_value(change.key, change.after->value); !valid) return valid;
-  const bool attaches = change.after->lease && change.after->lease != old_lease;
-  return attaches ? table.check_lease(change.key) : holdfast::Result<void>();
-}
-
 }  // namespace
 
 config::Rule table_rule(const client::Rule& rule) {
@@ -70,20 +59,6 @@ void print_violations(const std::vector<Violation>& violations) {
   for (std::size_t i = 0; i < std::min(violations.size(), kMaxShown); ++i) complain(violations[i].message);
   if (violations.size() > kMaxShown)
     complain("and " + std::to_string(violations.size() - kMaxShown) + " more");
-}
-
-client::Result<client::DryRunResult> check_rules(client::Client& client, Changes changes) {
-  client::DryRunResult verdict;
-  const auto rules = client.rules(shared_prefix(changes.front().get().key, changes.back().get().key));
-  if (!rules && rules.error().code == client::Errc::kNotEnabled) return verdict;
-  if (!rules) return tl::unexpected(rules.error());
-  config::RuleTable table;
-  fill_rule_table(table, *rules);
-  for (std::uint32_t i = 0; i < changes.size(); ++i) {
-    if (const auto valid = check_change(table, changes[i]); !valid)
-      verdict.violations.push_back({i, valid.error().message});
-  }
-  return verdict;
 }
 
 }  // namespace holdfast::cli

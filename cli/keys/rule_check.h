@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "cli/keys/change_parts.h"
 #include "config/rule_table.h"
 #include "holdfast/client.h"
 
@@ -24,9 +23,6 @@ client::Result<std::vector<Violation>> find_stored_violations(client::Client& cl
 
 /// Prints the first violations to stderr.
 void print_violations(const std::vector<Violation>& violations);
-
-/// Finds the violations for a member that has no dry run. Requires: at least one change, in order of key.
-client::Result<client::DryRunResult> check_rules(client::Client& client, Changes changes);
 
 /// A prefix that all keys of the scope have.
 std::string prefix_of_scope(const config::KeyRange& scope);

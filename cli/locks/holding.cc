@@ -13,7 +13,6 @@
 #include "cli/arguments.h"
 #include "cli/guard/guard.h"
 #include "cli/locks/election_tokens.h"
-#include "cli/locks/lease_hold.h"
 #include "cli/locks/lock_loss.h"
 #include "cli/moment.h"
 #include "cli/quoted_text.h"
@@ -25,15 +24,12 @@ namespace {
 struct HeldLock {
   client::Lock lock;
   milliseconds ttl;  ///< of lock.lease()
-  /// Set if the cluster cannot store the minimum hold time: see lease_hold.h.
-  std::optional<BootClock::time_point> taken_until = {};
 };
 
-/// Reads the lock without its queue, which may be long. A member older than 0.3.0 can only return both.
+/// Reads the lock without its queue, which may be long.
 client::Result<std::vector<client::LockInfo>> holders_of(client::Client& client, const std::string& name) {
   auto report = client.inspect_locks(name, {.holders_only = true});
   if (report) return std::move(report->locks);
-  if (report.error().code == client::Errc::kNotEnabled) return client.locks(name);
   return tl::unexpected(report.error());
 }
 
@@ -166,22 +162,9 @@ client::Result<HeldLock> campaign(client::Client& client, const std::string& nam
   return HeldLock{client::Lock(*std::move(leadership)), options.ttl};
 }
 
-client::Result<HeldLock> lock_with_long_lease(client::Client& client, const std::string& name,
-                                              const client::LockOptions& given, milliseconds waited) {
-  const client::LockOptions options = with_minimum_hold_as_ttl(given, waited);
-  auto lock = client.lock(name, options);
-  if (!lock) return tl::unexpected(lock.error());
-  const auto taken_until = start_minimum_hold(client, *lock, given.at_least);
-  if (!taken_until) return tl::unexpected(taken_until.error());
-  return HeldLock{*std::move(lock), options.ttl, *taken_until};
-}
-
 client::Result<HeldLock> request_lock(client::Client& client, const std::string& name,
                                       const client::LockOptions& options) {
-  const BootClock::time_point start = BootClock::now();
   auto lock = client.lock(name, options);
-  if (!lock && lock.error().code == client::Errc::kNotEnabled && options.at_least > milliseconds(0))
-    return lock_with_long_lease(client, name, options, BootClock::now() - start);
   if (!lock) return tl::unexpected(lock.error());
   if (!lock->is_nested()) return HeldLock{*std::move(lock), options.ttl};
   const auto outer_lease = client.show_lease(lock->lease());
@@ -289,7 +272,7 @@ Guard::End run_command(Context context, const LockArguments& arguments, Guard& g
     if (!checker) checker = context.connect();
     return checker->check_lock(lock.name(), lock.token()).value_or(false);
   };
-  const bool may_revoke = !lock.is_nested() && !held.taken_until;
+  const bool may_revoke = !lock.is_nested();
   // Nobody is elected while something of the old leader runs.
   const auto rest = arguments.value ? ChildProcess::Rest::kAlways : ChildProcess::Rest::kDescendants;
   return guard.run(launch_under(context, arguments, lock), rest,
@@ -309,6 +292,18 @@ client::EndReason reason_of(const Guard::End& end) {
   // The cluster learns of the loss only after the outage.
   const Moment now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
   return {Kind::kLostContact, "the command was terminated at " + moment_text(now)};
+}
+
+/// Keeps the lock of a killed wrapper taken until `time`. Usually the guard exits, and the lease expires. If
+/// the lease would last longer and the lock has no lock delay, the guard stays until `time`. Returns only in
+/// that case, and the caller then releases the lock. Requires: the lease lasts at least until `time`.
+void leave_taken(Guard& guard, client::Client& client, const client::Lock& lock, BootClock::time_point time,
+                 bool has_lock_delay, int exit_status) {
+  constexpr milliseconds kCloseEnough{500};
+  guard.detach(exit_status);
+  const auto lease = client.show_lease(lock.lease());
+  const bool releases = !has_lock_delay && lease && BootClock::now() + lease->remaining > time + kCloseEnough;
+  if (!releases || !guard.wait_until(time)) _exit(exit_status);  // the destructors would release the lock
 }
 
 /// The guard's life.
@@ -339,14 +334,15 @@ int lock_and_run(Context& context, const LockArguments& arguments, Guard& guard)
     if (has_lock_delay) _exit(arguments.lost_status);
     return arguments.lost_status;
   }
-  BootClock::time_point taken_until = held->taken_until.value_or(BootClock::time_point());
   if (const auto gone_at = guard.wrapper_gone_at(); gone_at && end.cause == Cause::kWrapperKilled) {
     complain("the process that held lock " + arguments.name + " was killed; its command was terminated");
-    if (!lock.is_nested()) taken_until = std::max(taken_until, *gone_at + arguments.ttl);
+    const BootClock::time_point taken_until = *gone_at + arguments.ttl;
+    if (!lock.is_nested() && BootClock::now() < taken_until) {
+      leave_taken(guard, client, lock, taken_until, has_lock_delay, end.exit_status);
+      return end.exit_status;
+    }
   }
-  if (BootClock::now() >= taken_until) return release(context, *held, arguments, end.exit_status, true);
-  leave_taken(guard, client, lock, taken_until, has_lock_delay, end);
-  return end.exit_status;
+  return release(context, *held, arguments, end.exit_status, true);
 }
 
 int lock_with_command(Context& context, const LockArguments& arguments, Signals& signals) {

@@ -292,12 +292,7 @@ int run_locks(Context& context, const LocksArguments& arguments) {
   if (arguments.holds) return check_token(context, arguments.name, *arguments.holds);
   if (arguments.watch) return watch_locks(context, arguments);
   client::Client client = context.connect();
-  auto report = client.inspect_locks(arguments.name, arguments.options());
-  if (!report && report.error().code == client::Errc::kNotEnabled && !arguments.past) {  // an older member
-    report = client.locks(arguments.name).map([](std::vector<client::LockInfo> locks) {
-      return client::LockReport{std::move(locks)};
-    });
-  }
+  const auto report = client.inspect_locks(arguments.name, arguments.options());
   if (!report) return fail_to_list_locks(report.error(), arguments);
   // Scripts poll a single lock in a loop, where the hint would fill their logs.
   const bool wants_hint =
@@ -346,7 +341,7 @@ void add_unlock_command(CLI::App& app, Chosen& chosen) {
       "when that lease expires, as if the lock had been lost. The caller and the reason are shown by "
       "holdfast locks, later by holdfast locks --past, and in the leader's log.");
   command->add_option("NAME", arguments->name)->required();
-  command->add_option("--reason,--why", arguments->options.why, "Reason to record for the unlock");
+  command->add_option("--reason", arguments->options.why, "Reason to record for the unlock");
   command->add_option("--by", arguments->options.by,
                       "Label that identifies the caller, recorded with the user name (default: host:pid)");
   add_number(*command, "--token", arguments->options.token, "Unlock only the holder with this fencing token");

@@ -30,7 +30,7 @@ set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/holdfast)
 configure_package_config_file(holdfast-config.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/holdfast-config.cmake
                               INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/holdfast-config-version.cmake
-                                 COMPATIBILITY SameMajorVersion) # a project that asks for 0.1 gets every later release
+                                 COMPATIBILITY SameMajorVersion) # a project that asks for 0.8 gets every later release
 install(TARGETS holdfast_sdk EXPORT holdfast ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 install(DIRECTORY include/holdfast DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT sdk FILES_MATCHING PATTERN "*.h")
 install(EXPORT holdfast NAMESPACE holdfast:: FILE holdfast-targets.cmake DESTINATION ${package_dir} COMPONENT sdk)

@@ -97,7 +97,7 @@ class Server::Impl {
         return cannot_start("it was not ready within " + duration_text(kServerStartLimit) + ":\n" +
                             content_of(log_));
     }
-    return cannot_start("it exited; the test server needs holdfastd 0.6.0 or later:\n" +
+    return cannot_start("it exited; the test server needs holdfastd 0.8.0 or later:\n" +
                         std::string(trimmed(content_of(log_))));
   }
 

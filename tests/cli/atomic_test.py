@@ -66,7 +66,7 @@ class DefaultLimits(Changes):
 
 
 class SmallTransactions(Changes):
-    server_options = ("--max-txn-ops", "128")  # the default of release 0.5.0
+    server_options = ("--max-txn-ops", "128")
 
     def test_the_limit_of_the_member_splits_imports_and_rollbacks(self) -> None:
         first = self.ok(*self.command(numbered(128), "--atomic"))["revision"]

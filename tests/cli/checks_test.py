@@ -66,12 +66,8 @@ def await_health(cluster: Cluster, service: str, health: str, note: str = "", na
 
 
 def add(cluster: Cluster, service: str, address: str, *words: str, name: str = "one") -> dict:
-    """Registers an instance without a lease, as soon as the cluster's feature level has them."""
-    def registered() -> dict:
-        done = cluster.run("register", service, "--id", name, "--address", address, "--no-lease", *words)
-        assert done.status == 0 or b"level" in done.err, done
-        return done.json if done.status == 0 else {}
-    return eventually(registered, "instances need no lease")
+    """Registers an instance without a lease."""
+    return cluster.ok("register", service, "--id", name, "--address", address, "--no-lease", *words)
 
 
 class WithChecks(SingleNode):

@@ -17,14 +17,6 @@ from cluster import PATIENCE, Cluster, eventually
 from single_node import SingleNode
 from with_users import WithUsers, bearer, request
 
-EVENTS_LEVEL = 11
-
-
-def await_events_level(cluster):
-    """A new cluster raises its feature level shortly after the first election."""
-    eventually(lambda: all((member["feature_level"] or 0) >= EVENTS_LEVEL for member in cluster.ok("status")["members"]),
-               "the cluster records events")
-
 
 def events(cluster, *words, **how):
     return cluster.ok("events", "--limit", 0, *words, **how)["events"]
@@ -48,11 +40,6 @@ def put_many(cluster, keys):
 
 
 class Timeline(SingleNode):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        await_events_level(cls.cluster)
-
     def events(self, *words):
         return events(self.cluster, *words)
 
@@ -357,7 +344,6 @@ class Folding(SingleNode):
 class Users(unittest.TestCase):
     def test_events_name_their_user_and_need_read_permission(self):
         with WithUsers(members=1) as cluster:
-            await_events_level(cluster)
             cluster.add_user("ana", "read,write keys:shop/ services:shop locks:shop")
             cluster.enable()
             ana = cluster.issue("ana")
@@ -442,7 +428,6 @@ class Users(unittest.TestCase):
 class Members(unittest.TestCase):
     def test_a_member_that_is_added_and_removed(self):
         with Changing(members=1) as cluster:
-            await_events_level(cluster)
             cluster.add_name("n2")
             cluster.ok("member", "add", "n2", cluster.peer("n2"), "--learner")
             cluster.join("n2")
@@ -464,7 +449,6 @@ class Members(unittest.TestCase):
                     types.append(event["type"])
                 return types
 
-            await_events_level(cluster)
             cluster.ok("snapshot", "save", cluster.dir / "backup")
             for name in "abcd":
                 register(name)
@@ -499,7 +483,6 @@ class Members(unittest.TestCase):
     @in_background
     def test_the_timeline_and_a_watch_survive_a_killed_leader_and_a_restart_of_all_members(self):
         with Cluster() as cluster:
-            await_events_level(cluster)
             cluster.ok("register", "web", "--id", "a", "--address", "10.0.0.1:80", "--no-lease")
             leader = cluster.leader()
             watch = cluster.spawn("events", "--watch", "--limit", 0, options=("-o", "json", "--timeout", "3s"),

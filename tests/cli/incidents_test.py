@@ -11,10 +11,6 @@ from single_node import SingleNode
 from with_users import WithUsers, request
 
 
-def await_reasons_level(cluster):
-    eventually(lambda: all((member["feature_level"] or 0) >= 12 for member in cluster.ok("status")["members"]), "the cluster has level 12")
-
-
 def post(cluster, method, **body):
     with request(cluster.endpoint("n1"), "/v1/" + method, body) as response:
         return json.load(response)
@@ -26,11 +22,6 @@ def get(cluster, member, path):
 
 
 class Programs(SingleNode):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        await_reasons_level(cls.cluster)
-
     def register_words(self, service, instance, script):
         return "register", service, "--id", instance, "--address", self.cluster.endpoints, "--no-wait", "--", "sh", "-c", script
 
@@ -116,7 +107,6 @@ class Programs(SingleNode):
 class Policies(unittest.TestCase):
     def test_users_see_only_the_changes_that_concern_them(self):
         with WithUsers(members=1) as cluster:
-            await_reasons_level(cluster)
             for team in ("shop", "bank"):
                 cluster.add_user(team, f"read,write keys:{team}/")
             cluster.enable()
@@ -147,7 +137,6 @@ class Leaders(unittest.TestCase):
     def test_a_transfer_a_shutdown_and_a_crash_differ(self):
         self.down = set()
         with Cluster(3) as cluster:
-            await_reasons_level(cluster)
             first = cluster.leader()
             second = next(name for name in cluster.names if name != first)
             cluster.ok("leader", "transfer", second)
@@ -167,7 +156,6 @@ class Leaders(unittest.TestCase):
     def test_a_job_that_an_outage_ends_has_lost_its_lock(self):
         self.down = set()
         with Cluster(3) as cluster:
-            await_reasons_level(cluster)
             job = cluster.spawn("--timeout", "30s", "lock", "nightly", "--ttl", "6s", "--", "sleep", "600")
             job.json()
             leader = cluster.leader()

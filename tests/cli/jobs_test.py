@@ -20,37 +20,12 @@ class Jobs(Claims):
         path.chmod(mode)
         return path
 
-    def check_one_of_three_runs(self, name):
-        job = ("--try", "--at-least", "1m", "--busy-status", "0", "--", "echo", "ran")
-        jobs = [self.run_cli("lock", name, "--owner", f"web-{number}", *job, text=True) for number in range(3)]
-        self.assertEqual([(done.status, done.out) for done in jobs], [(0, b"ran\n"), (0, b""), (0, b"")])
-
-    def check_it_counts_from_the_grant(self, name, ttl):
-        first = self.claim("first", "lock", name)
-        second = self.claim("second", "lock", name, "--at-least", "4s", "--ttl", ttl, "--", "true")
-        eventually(lambda: self.lock(name)["queue"][0]["waiting_ms"] > 600, "it has waited")
-        began = time.monotonic()
-        first.process.stdin.close()
-        self.assertEqual(second.end(), 0)
-        second.process.stdout.read()  # nothing keeps the pipe open
-        self.ok("lock", name, "--wait", f"{PATIENCE:g}s")
-        self.assertGreaterEqual(time.monotonic() - began, 4)
-
-    def check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self, name):
-        self.ok("lock", name, "--at-least", "100ms", "--", "sleep", "0.3")
-        self.assertTrue(self.is_free(name))
-        script = self.script(name, "#!/bin/sh\n")
-        holder = self.claim("holder", "lock", name)
-        job = self.claim("job", "lock", name, "--at-least", "1h", "--", script)
-        script.unlink()
-        self.finish(holder)
-        self.assertEqual(job.end(), 127)
-        self.assertTrue(self.is_free(name))
-
 
 class MinimumHold(Jobs):
     def test_one_of_three_machines_runs_a_short_job(self):
-        self.check_one_of_three_runs("cron")
+        job = ("--try", "--at-least", "1m", "--busy-status", "0", "--", "echo", "ran")
+        jobs = [self.run_cli("lock", "cron", "--owner", f"web-{number}", *job, text=True) for number in range(3)]
+        self.assertEqual([(done.status, done.out) for done in jobs], [(0, b"ran\n"), (0, b""), (0, b"")])
         lock = self.lock("cron")
         self.assertEqual((lock["holders"], lock["at_least_owner"]), ([], "web-0"))
         self.assertAlmostEqual(lock["at_least_ms"], 50_000, delta=10_000)
@@ -60,10 +35,25 @@ class MinimumHold(Jobs):
 
     @in_background
     def test_it_counts_from_the_grant(self):
-        self.check_it_counts_from_the_grant("least", "1h")
+        first = self.claim("first", "lock", "least")
+        second = self.claim("second", "lock", "least", "--at-least", "4s", "--ttl", "1h", "--", "true")
+        eventually(lambda: self.lock("least")["queue"][0]["waiting_ms"] > 600, "it has waited")
+        began = time.monotonic()
+        first.process.stdin.close()
+        self.assertEqual(second.end(), 0)
+        second.process.stdout.read()  # nothing keeps the pipe open
+        self.ok("lock", "least", "--wait", f"{PATIENCE:g}s")
+        self.assertGreaterEqual(time.monotonic() - began, 4)
 
     def test_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self):
-        self.check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start("longer")
+        self.ok("lock", "longer", "--at-least", "100ms", "--", "sleep", "0.3")
+        script = self.script("longer", "#!/bin/sh\n")
+        holder = self.claim("holder", "lock", "longer")
+        job = self.claim("job", "lock", "longer", "--at-least", "1h", "--", script)
+        script.unlink()
+        self.finish(holder)
+        self.assertEqual(job.end(), 127)
+        self.assertTrue(self.is_free("longer"))
 
     def test_it_leaves_no_process_behind(self):
         done = self.run_cli("lock", "clean", "--at-least", "1m", "--ttl", "1h", "--", "sh", "-c", "echo $PPID", text=True)
@@ -128,25 +118,6 @@ class SpareLeases(Jobs):
         self.assertTrue(self.ok("lease", "list")["leases"][0]["spare"] and self.ok("lease", "show", listed["lease"])["spare"])
         for words in (["list"], ["show", listed["lease"]]):
             self.assertIn(b"(spare", self.run_cli("lease", *words, text=True).out)
-
-
-class MinimumHoldBelowLevel10(Jobs):
-    server_options = ("--hold-feature-level",)
-
-    def test_one_of_three_machines_runs_a_short_job_under_a_long_lease(self):
-        self.check_one_of_three_runs("cron")
-        self.assertEqual(self.ok("lease", "show", self.lock("cron")["holders"][0]["lease"])["ttl_ms"], 60_000)
-
-    @in_background
-    def test_it_counts_from_the_grant_with_a_shorter_ttl(self):
-        self.check_it_counts_from_the_grant("shorter-ttl", "3s")
-
-    @in_background
-    def test_it_counts_from_the_grant_with_a_longer_ttl(self):
-        self.check_it_counts_from_the_grant("longer-ttl", "1h")
-
-    def test_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start(self):
-        self.check_it_adds_nothing_to_a_longer_command_or_one_that_cannot_start("longer")
 
 
 class Once(Jobs):

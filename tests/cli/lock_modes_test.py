@@ -38,23 +38,12 @@ class Modes(Claims):
         self.assertEqual((lock["permits"], lock["holders"][0]["mode"]), (2, "permit"))
         token = lock["holders"][0]["token"]
         self.assertEqual(self.ok("locks", "pool", "--holds", token), {"lock": "pool", "token": token, "holds": True})
-        self.assertEqual(self.ok("unlock", "pool", "--now", "--by", "me", "--why", "test"), {"lock": "pool", "freed": True})
+        self.assertEqual(self.ok("unlock", "pool", "--now", "--by", "me", "--reason", "test"), {"lock": "pool", "freed": True})
         past = self.ok("locks", "pool", "--past")["past"][0]
         self.assert_keys(past, "token", "mode", "owner", "waited_ms", "held_ms", "ended", "ending", "unlocked")
         self.assertEqual((past["ending"], past["unlocked"]), ("freed", {"by": "me", "why": "test"}))
         self.assertAlmostEqual(past["ended"], time.time(), delta=60)
         self.assertEqual(self.run_cli("locks", "pool", "--holds", token).status, 1)
-
-    def test_unlock_documents_reason_and_still_accepts_why(self):
-        for option in ("--reason", "--why"):
-            name = option.lstrip("-")
-            self.claim("a", "lock", name)
-            self.ok("unlock", name, "--now", "--by", "me", option, "maintenance")
-            self.assertEqual(self.ok("locks", name, "--past")["past"][0]["unlocked"], {"by": "me", "why": "maintenance"})
-        self.assert_refused(self.run_cli("unlock", "x", "--reason", "a", "--why", "b"), 2, "twice")
-        page = self.run_cli("help", "unlock", text=True).out.decode()
-        self.assertIn("--reason TEXT", page)
-        self.assertNotIn("--why", page)
 
     def test_wrong_usage_is_said_before_anybody_is_asked(self):
         for words, said in ((["lock", "x", "--permits", "0"], "greater than 0"), (["lock", "x", "--permits", "2", "--shared"], "--shared"),

@@ -3,7 +3,7 @@ import concurrent.futures
 import time
 import unittest
 
-from cluster import Cluster, eventually
+from cluster import eventually
 from with_users import WithUsers, bearer
 
 
@@ -176,18 +176,6 @@ class Tokens(WithTeams):
         self.cluster.ok("user", "token", "eve", "--revoke")
         self.cluster.ok("put", "eve/x", "next")
         self.assertEqual(watch.json()["value"], "next")
-
-
-class OldFeatureLevel(unittest.TestCase):
-    def test_commands_that_need_the_new_level_change_nothing(self):
-        with Cluster(members=1, options=("--hold-feature-level",)) as cluster:
-            lease = cluster.ok("lease", "grant", "1h")["lease"]
-            for line in ("lease revoke --owner (none)", "lease list --owner ana", "quota set a keys:a --memory 1MiB", "runs forget a",
-                         "lock a --once monday --keep 1h -- true"):
-                done = cluster.run(*line.split())
-                self.assertEqual(done.status, 1, done)
-                self.assertIn(b"feature level", done.err)
-            cluster.ok("lease", "show", lease)
 
 
 if __name__ == "__main__":

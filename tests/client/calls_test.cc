@@ -267,10 +267,10 @@ TEST_CASE("the status comes from whichever member answers") {
 TEST_CASE("a call that the member's version does not know is not enabled, and is not repeated") {
   Service service;  // which has no such method
   Client client(options_for(service));
-  const auto members = client.members();
-  REQUIRE_FALSE(members);
-  CHECK(members.error().code == Errc::kNotEnabled);
-  CHECK(members.error().message.find("upgrade") != std::string::npos);
+  const auto usage = client.usage();
+  REQUIRE_FALSE(usage);
+  CHECK(usage.error().code == Errc::kNotEnabled);
+  CHECK(usage.error().message.find("upgrade") != std::string::npos);
 }
 
 TEST_CASE("a busy client goes to the leader by itself") {

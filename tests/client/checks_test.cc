@@ -370,7 +370,7 @@ TEST_CASE_METHOD(ManualTime,
   CHECK(leases_then == 1);
 }
 
-TEST_CASE("resolve filters and sorts what a member has not") {
+TEST_CASE("resolve sorts the instances itself, because a member sorts only one page") {
   Service service;
   Client client(options_for(service));
   service.world([](World& world) {
@@ -378,6 +378,4 @@ TEST_CASE("resolve filters and sorts what a member has not") {
     world.services["web"]["2"].zone = "eu-1";
   });
   CHECK(client.resolve("web", {.near = "eu-2"})->at(0).id == "2");
-  CHECK(client.resolve("web", {.zone = "eu-1"})->size() == 1);
-  CHECK(client.resolve("web", {.health = {Health::kCritical}})->empty());
 }

@@ -32,6 +32,15 @@ kj::Promise<void> run(const Service::Visit& visit, const char* method, Context c
       });
 }
 
+/// Responds with an empty result, and changes nothing.
+template <typename Context>
+kj::Promise<void> acknowledge(const Service::Visit& visit, const char* method, Context context) {
+  return run(visit, method, context, [](Context& c) -> kj::Promise<void> {
+    c.getResults().initOutcome().initOk();
+    return kj::READY_NOW;
+  });
+}
+
 class HandleServer final : public schema::Handle::Server {
  public:
   explicit HandleServer(kj::Promise<void> work) : work_(work.eagerlyEvaluate([](kj::Exception&&) {})) {}
@@ -68,10 +77,12 @@ class LeasesServer final : public net::CancellableServer<schema::Leases> {
                  ok.setFeatureLevel(visit.world().feature_level);
                  auto ttls = ok.initTtlMs(leases.size());
                  auto instances = ok.initInstances(leases.size());
+                 auto sequences = ok.initSequences(leases.size());
                  for (unsigned i = 0; i < leases.size(); ++i) {
                    auto found = visit.world().leases.find(leases[i]);
                    ttls.set(i, found == visit.world().leases.end() ? 0 : found->second);
                    instances.set(i, visit.world().instances_of(leases[i]));
+                   sequences.set(i, visit.world().sequences[leases[i]]);
                  }
                  return kj::READY_NOW;
                });
@@ -256,6 +267,7 @@ class RegistryServer final : public net::CancellableServer<schema::Registry> {
                    row.tags.push_back(text(tag));
                  }
                  visit.world().services[text(c.getParams().getService())][text(instance.getId())] = row;
+                 visit.world().sequences[instance.getLease()] = c.getParams().getSequence();
                  ++visit.world().revision;
                  visit.world().tell();
                  c.getResults().initOutcome().initOk().setRevision(visit.world().revision);
@@ -289,6 +301,7 @@ class RegistryServer final : public net::CancellableServer<schema::Registry> {
       }
       found->second.health = params.getHealth();
       found->second.note = text(params.getNote());
+      visit.world().sequences[params.getLease()] = params.getSequence();
       visit.world().tell();
       c.getResults().initOutcome().initOk();
       return kj::READY_NOW;
@@ -384,10 +397,6 @@ class LocksServer final : public net::CancellableServer<schema::Locks> {
       auto& world = visit.world();
       if (!world.leases.contains(wish.getLease())) {
         refuse(c, Error{Errc::kLeaseNotFound, "no such lease", {}});
-        return kj::READY_NOW;
-      }
-      if (wish.getMode() == schema::Locks::Mode::WITH_MINIMUM_HOLD) {  // as release 0.3.0 does
-        refuse(c, Error{Errc::kInvalidArgument, "the lock's mode is unknown", {}});
         return kj::READY_NOW;
       }
       auto& claims = world.locks[text(wish.getLock())];
@@ -490,7 +499,6 @@ class ClusterServer final : public net::CancellableServer<schema::Cluster> {
         "cluster.self",
         [this, context]() mutable -> kj::Promise<void> {
           write(visit_.connection->member, context.getResults().initMember());
-          context.getResults().getMember().setMaxFeatureLevel(visit_.world().feature_level);
           return kj::READY_NOW;
         },
         [](Errc) {});
@@ -503,9 +511,9 @@ class ClusterServer final : public net::CancellableServer<schema::Cluster> {
           status.setClusterId(visit_.world().cluster);
           status.setLeader(visit_.service.member_name(visit_.service.leader()));
           auto count = static_cast<unsigned>(visit_.service.endpoints().size());
-          auto members = status.initMembers(count);
+          auto listed = status.initMembers(count);
           for (unsigned i = 0; i < count; ++i) {
-            write(static_cast<int>(i), members[i]);
+            write(static_cast<int>(i), listed[i]);
           }
           return kj::READY_NOW;
         },
@@ -528,6 +536,18 @@ class ClusterServer final : public net::CancellableServer<schema::Cluster> {
       ok.setFile(kj::heap<FileServer>(visit));
       return kj::READY_NOW;
     });
+  }
+  kj::Promise<void> revision(RevisionContext context) override {
+    return acknowledge(visit_, "cluster.revision", context);
+  }
+  kj::Promise<void> members(MembersContext context) override {
+    return acknowledge(visit_, "cluster.members", context);
+  }
+  kj::Promise<void> remove(RemoveContext context) override {
+    return acknowledge(visit_, "cluster.remove", context);
+  }
+  kj::Promise<void> resize(ResizeContext context) override {
+    return acknowledge(visit_, "cluster.resize", context);
   }
   kj::Promise<void> whoAmI(WhoAmIContext context) override {
     context.getResults().setAddress(visit_.service.connection_remote(*visit_.connection));
@@ -556,8 +576,12 @@ class ClusterServer final : public net::CancellableServer<schema::Cluster> {
     built.setName(visit_.service.member_name(member));
     built.setEndpoint(visit_.service.endpoints()[static_cast<std::size_t>(member)]);
     built.setRole(leads ? schema::Cluster::Role::LEADER : schema::Cluster::Role::FOLLOWER);
-    if (!visit_.service.is_partitioned(member))
+    if (!visit_.service.is_partitioned(member)) {
       built.setLeader(visit_.service.member_name(visit_.service.leader()));
+      built.setLeaderEndpoint(visit_.service.endpoints()[static_cast<std::size_t>(visit_.service.leader())]);
+    }
+    built.setFeatureLevel(visit_.world().feature_level);
+    built.setMaxFeatureLevel(visit_.world().max_feature_level);
     built.initStorage().setHistory(4096);
     built.initHistoryLimits().setAgeMs(60'000);
     built.setHistoryFirstRevision(visit_.world().compacted_below);
@@ -566,6 +590,25 @@ class ClusterServer final : public net::CancellableServer<schema::Cluster> {
     built.setMaxMessageBytes(visit_.world().max_message_bytes);
   }
 
+  const Service::Visit visit_;
+};
+
+/// Accepts every password.
+class AuthServer final : public net::CancellableServer<schema::Auth> {
+ public:
+  explicit AuthServer(Service::Visit visit) : visit_(std::move(visit)) {}
+
+  kj::Promise<void> logIn(LogInContext context) override {
+    return run(visit_, "auth.logIn", context, [](LogInContext& c) -> kj::Promise<void> {
+      c.getResults().initOutcome().initOk().setToken("token");
+      return kj::READY_NOW;
+    });
+  }
+  kj::Promise<void> logOut(LogOutContext context) override {
+    return acknowledge(visit_, "auth.logOut", context);
+  }
+
+ private:
   const Service::Visit visit_;
 };
 
@@ -591,6 +634,10 @@ class HoldfastServer final : public schema::Holdfast::Server {
   }
   kj::Promise<void> cluster(ClusterContext context) override {
     context.getResults().setCluster(kj::heap<ClusterServer>(visit_));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> auth(AuthContext context) override {
+    context.getResults().setAuth(kj::heap<AuthServer>(visit_));
     return kj::READY_NOW;
   }
 

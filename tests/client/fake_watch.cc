@@ -25,7 +25,6 @@ class Feed {
         begin_(text(params.getRange().getBegin())),
         end_(text(params.getRange().getEnd())),
         next_(from) {
-    if (world.of_first_release) return;
     const auto options = params.getOptions();
     previous_ = options.getPrevious();
     no_puts_ = options.getNoPuts();

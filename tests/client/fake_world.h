@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/served_level.h"
 #include "schema/api.capnp.h"
 
 /// The service as the SDK's tests need it: one state behind any number of members, no replication, no time.
@@ -57,7 +58,9 @@ struct InstanceRow {
 class World {
  public:
   std::uint64_t cluster = 77;
-  std::uint16_t feature_level = 0;  ///< only reported
+  // The levels are only reported.
+  std::uint16_t feature_level = kOldestServedLevel;      ///< of the cluster
+  std::uint16_t max_feature_level = kOldestServedLevel;  ///< of every member
   std::uint64_t revision = 1;
   std::uint64_t next_index = 100;
   std::uint64_t next_token = 0;
@@ -65,6 +68,7 @@ class World {
   std::map<std::string, Entry> entries;
   std::vector<Entry> history;
   std::map<std::uint64_t, std::uint64_t> leases;  ///< to TTL in ms
+  std::map<std::uint64_t, std::uint64_t> sequences;  ///< of each lease's last write to the registry
   std::map<std::string, std::deque<Claim>> locks;
   std::map<std::string, std::map<std::string, InstanceRow>> services;
   std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> outcomes;  ///< (session, sequence)
@@ -72,7 +76,6 @@ class World {
   std::uint64_t executed = 0;           ///< writes that really ran
   std::uint32_t last_timeout_ms = 0;    ///< of a write
   std::uint64_t fed = 0;                ///< changes sent to watchers
-  bool of_first_release = false;        ///< its members do not know the options of watches
   bool tells_progress = false;          ///< to watchers, whenever something else changes
   std::uint64_t max_message_bytes = 0;  ///< that members say they take
   std::string backup;                   ///< what one has, but for its last line

@@ -44,8 +44,7 @@ TEST_CASE_METHOD(ManualTime, "a lock is held until its guard is gone, under a le
   }
   CHECK(claims(service, "deploy") == 0);
   CHECK(client.lock("deploy", {.queue = false}));
-  clock.advance(1s);  // released leases are kept for reuse until then
-  CHECK(leases(service) == 0);
+  CHECK(service.calls("leases.grant") == 2);  // the third request reuses the lease of the second
 }
 
 TEST_CASE("releasing twice, or what was lost, is refused") {
@@ -72,27 +71,14 @@ TEST_CASE("a release whose answer was lost succeeded, for nobody else can have e
   CHECK(lock->release());
 }
 
-TEST_CASE("a minimum hold time is rejected for an old member, a candidate and a reentrant extension") {
+TEST_CASE(
+    "a minimum hold time is rejected if it is negative, for a candidate, and as a reentrant extension") {
   Service service;
   Client client(options_for(service));
-  CHECK(client.lock("a", {.at_least = 1s}).error().code == Errc::kNotEnabled);
-  CHECK(client.lock("a", {.queue = false, .at_least = 1s}).error().code == Errc::kNotEnabled);
   CHECK(client.lock("a", {.at_least = -1s}).error().code == Errc::kInvalidArgument);
   CHECK(client.campaign("a", "me", {.at_least = 1s}).error().code == Errc::kInvalidArgument);
   const Lock held = client.lock("a").value();
   CHECK(client.lock("a", {.reentrant = true, .at_least = 1s}).error().code == Errc::kInvalidArgument);
-}
-
-TEST_CASE("a lock stays exclusive if the cluster does not support a downgrade") {
-  Service service;
-  Client client(options_for(service));
-  Lock writer = client.lock("a").value();
-  Lock reader = client.lock("a", {.shared = true, .reentrant = true}).value();
-  service.fault("locks.downgrade", {Kind::kRefuse, holdfast::Errc::kNotEnabled});
-  CHECK(writer.release());
-  CHECK(reader.token() == writer.token());
-  const Lock writer_again = client.lock("a", {.reentrant = true}).value();
-  CHECK(writer_again.token() == writer.token());
 }
 
 TEST_CASE("a downgrade with an unknown outcome admits no writer and is completed later") {
@@ -101,7 +87,7 @@ TEST_CASE("a downgrade with an unknown outcome admits no writer and is completed
   Lock writer = client.lock("a").value();
   Lock reader = client.lock("a", {.shared = true, .reentrant = true}).value();
   service.fault("locks.downgrade", {Kind::kLoseAnswer});
-  service.fault("locks.downgrade", {Kind::kRefuse, holdfast::Errc::kNotEnabled});
+  service.fault("locks.downgrade", {Kind::kRefuse, holdfast::Errc::kStorage});
   CHECK(writer.release().error().code == Errc::kUnknown);
   CHECK(client.lock("a", {.reentrant = true}).error().code == Errc::kInvalidArgument);
   SECTION("in the background") {

@@ -30,9 +30,6 @@ struct LeaseTime : ManualTime {
   std::size_t leases() {
     return service.world([](World& world) { return world.leases.size(); });
   }
-  void set_level(std::uint16_t level) {
-    service.world([level](World& world) { return world.feature_level = level; });
-  }
   /// Checks that the lock stays safe until `end`, and that its loss is reported exactly then.
   void check_lapses_at(const Lock& lock, Duration end) {
     clock.advance_to(end - kTick);
@@ -99,7 +96,6 @@ TEST_CASE_METHOD(LeaseTime, "a lock is lost exactly 90% of its TTL after the las
 
 TEST_CASE_METHOD(LeaseTime,
                  "a lock is lost exactly at its maximum hold time, and stays until its guard is released") {
-  set_level(13);
   const milliseconds at_most = ttl * 3 / 2;
   Lock lock = client.lock("a", {.ttl = ttl, .on_lost = lost, .at_most = at_most}).value();
   clock.advance_to(at_most - kTick);
@@ -115,24 +111,21 @@ TEST_CASE_METHOD(LeaseTime,
   CHECK(holders() == 0);
 }
 
-TEST_CASE_METHOD(LeaseTime, "a maximum hold time is never sent to a member that would ignore it") {
-  set_level(12);
-  CHECK(client.lock("a", {.queue = GENERATE(false, true), .at_most = ttl}).error().code == Errc::kNotEnabled);
-  CHECK(service.calls("locks.acquire") == 0);
-}
-
-TEST_CASE_METHOD(LeaseTime, "an idle lease stays for one second, and from level 13 for 30 TTLs") {
-  const bool is_spare = GENERATE(false, true);
-  set_level(is_spare ? 13 : 12);
-  REQUIRE(hold().release());
-  clock.advance_to((is_spare ? 30 * ttl : 1s) - kTick);
-  CHECK(leases() == 1);
+TEST_CASE_METHOD(LeaseTime, "an idle lease stays for one second, and a spare for 30 TTLs") {
+  Lock first = hold();
+  REQUIRE(client.lock("b", {.ttl = ttl}).value().release());
+  REQUIRE(first.release());
+  clock.advance_to(1s - kTick);
+  CHECK(leases() == 2);
   clock.advance(21ms);  // idle leases are reviewed at most every 20 ms
+  CHECK(leases() == 1);
+  clock.advance_to(30 * ttl - kTick);
+  CHECK(leases() == 1);
+  clock.advance(21ms);
   CHECK(leases() == 0);
 }
 
 TEST_CASE_METHOD(LeaseTime, "a spare that cannot be renewed logs nothing") {
-  set_level(13);
   Recorder<std::string> warnings;
   Options options = options_for(service);
   options.on_warning = warnings;

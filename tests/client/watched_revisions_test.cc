@@ -3,7 +3,6 @@
 
 /// What a watch tells beside its events: what they replaced, which belong together, and how far it has come.
 using namespace holdfast::client;
-using holdfast::fake::Entry;
 using holdfast::fake::options_for;
 using holdfast::fake::Service;
 using holdfast::fake::World;
@@ -65,10 +64,8 @@ TEST_CASE("a watch tells what each change replaced, if it is asked to") {
   CHECK(replaced == std::vector<std::optional<std::string>>{std::nullopt, "1", "2"});
 }
 
-TEST_CASE("a watch of puts hears no deletion, and one of deletions no put, from members of any version") {
+TEST_CASE("a watch of puts hears no deletion, and one of deletions no put") {
   Service service;
-  const bool of_first_release = GENERATE(false, true);
-  service.world([&](World& world) { world.of_first_release = of_first_release; });
   Client client(options_for(service));
   auto puts = client.watch("/", {.prefix = true, .deletes = false});
   auto deletes = client.watch("/", {.prefix = true, .puts = false});
@@ -118,27 +115,6 @@ TEST_CASE("what next() leaves of a revision comes with next_revision()") {
   CHECK(described(take_revision(*watch).events) == Described{"delete /k1", "delete /k2"});
 }
 
-TEST_CASE(
-    "a revision ends where its last wanted event is followed by others that the member did not leave out") {
-  Service service;
-  service.world([](World& world) { world.of_first_release = true; });
-  Client client(options_for(service));
-  auto watch = client.watch("/", {.prefix = true, .puts = false});
-  REQUIRE(watch);
-  const std::uint64_t revision = service.world([](World& world) {
-    ++world.revision;
-    world.history.push_back(Entry{"/a", "", 0, world.revision, 0, true});
-    for (const char* key : {"/b", "/c"}) {
-      world.history.push_back(Entry{key, "v", world.revision, world.revision, 1, false});
-    }
-    world.tell();
-    return world.revision;
-  });
-  const WatchedRevision told = take_revision(*watch);
-  CHECK(told.revision == revision);
-  CHECK(described(told.events) == Described{"delete /a"});
-}
-
 TEST_CASE("a watch says how far it has come, and goes on from there when the rest was compacted") {
   Service service(2);
   service.world([](World& world) { world.tells_progress = true; });
@@ -163,18 +139,4 @@ TEST_CASE("a watch says how far it has come, and goes on from there when the res
     told = take_revision(*watch);
   } while (told.events.empty());
   CHECK(told.revision == changed);
-}
-
-TEST_CASE("a watch that asks for what was replaced ends at a member that cannot say it") {
-  Service service;
-  service.world([](World& world) { world.of_first_release = true; });
-  Client client(options_for(service));
-  auto watch = client.watch("/a", {.previous = true});
-  REQUIRE(watch);
-  put(service, "/a", "1");
-  REQUIRE(watch->next());
-  put(service, "/a", "2");
-  const auto refused = watch->next();
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == Errc::kNotEnabled);
 }

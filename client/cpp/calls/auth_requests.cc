@@ -45,12 +45,7 @@ Result<void> send_revocation(sdk::Runtime& runtime, std::string user, std::strin
     request.setEnded(may_have_ended);
     return sdk::ask_for_outcome<bool>(kj::mv(request), is_done);
   };
-  const auto start = [ask, may_have_ended](sdk::Engine& engine) {
-    sdk::Request about{"revoke a token", Repeat::kNever, engine.call_deadline()};
-    if (may_have_ended) about.feature_level = sdk::kCleanupLevel;
-    return engine.caller().call<bool>(std::move(about), ask);
-  };
-  return without_flag(runtime.run<bool>(start, holdfast::Errc::kUnknown));
+  return without_flag(call_auth<bool>(runtime, "revoke a token", Repeat::kNever, ask));
 }
 
 }  // namespace
@@ -121,7 +116,11 @@ Result<void> Client::log_out() {
     attempt.fill(request.initCall());
     return sdk::ask_for_outcome<bool>(kj::mv(request), is_done);
   };
-  return without_flag(call_auth<bool>(*impl_->runtime, "log out", Repeat::kHarmless, ask));
+  const auto start = [ask](sdk::Engine& engine) {
+    return engine.caller().call<bool>(
+        sdk::for_any_release({"log out", Repeat::kHarmless, engine.call_deadline()}), ask);
+  };
+  return without_flag(impl_->runtime->run<bool>(start, holdfast::Errc::kUnknown));
 }
 
 Result<void> Client::change_password(std::string user, std::string current_password,

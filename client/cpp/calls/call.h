@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "base/claim_verdict.h"
 #include "base/result.h"
+#include "base/served_level.h"
 #include "base/time.h"
 #include "client/cpp/calls/exchange.h"
 #include "client/cpp/calls/stamps.h"
@@ -28,16 +28,15 @@ struct Request {
   Instant deadline = kNever;
   /// The request names a lease other than the session's, so lease_not_found may mean that one.
   bool names_lease = false;
-  bool is_login = false;            ///< or carries a password itself: needs no login and no session
-  std::uint16_t feature_level = 0;  ///< that the member must support
+  bool is_login = false;  ///< or carries a password itself: needs no login and no session
+  std::uint16_t feature_level = kOldestServedLevel;  ///< that the member must support
 };
 
-/// A member below this level would silently ignore the retention of a run, and that a token may have ended.
-constexpr std::uint16_t kCleanupLevel = 12;
-
-/// The level that a member must support for a request with this sequence number of its lease.
-constexpr std::uint16_t level_of_sequence(std::uint64_t sequence) {
-  return sequence != 0 ? kJudgedClaimsLevel : 0;
+/// Allows the request at members of every release. Only for the requests that operators need before an
+/// upgrade.
+inline Request for_any_release(Request request) {
+  request.feature_level = {};
+  return request;
 }
 
 /// How much of a call's remaining time one attempt may take.

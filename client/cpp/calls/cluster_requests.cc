@@ -144,7 +144,8 @@ kj::Promise<Result<std::vector<client::LeaseInfo>>> list_leases(Engine& engine) 
 
 kj::Promise<Result<client::ClusterStatus>> status(Engine& engine) {
   return engine.caller().call<client::ClusterStatus>(
-      {"get the cluster status", Repeat::kRead, engine.call_deadline()}, [](const Attempt& attempt) {
+      for_any_release({"get the cluster status", Repeat::kRead, engine.call_deadline()}),
+      [](const Attempt& attempt) {
         auto request = attempt.link.cluster().statusRequest();
         attempt.fill(request.initCall());
         return ask<client::ClusterStatus>(

@@ -73,15 +73,10 @@ Result<TimelinePage> Client::events(TimelineOptions options) {
     page.setLimit(options.limit);
     return sdk::ask_for_outcome<TimelinePage>(kj::mv(request), read_timeline_page);
   };
-  auto page = impl_->runtime->run<TimelinePage>([ask](sdk::Engine& engine) {
+  return impl_->runtime->run<TimelinePage>([ask](sdk::Engine& engine) {
     return engine.caller().call<TimelinePage>({"list events", session::Repeat::kRead, engine.call_deadline()},
                                               ask);
   });
-  if (!page && page.error().message == sdk::unknown_call().message) {
-    return tl::unexpected(Error{Errc::kNotEnabled,
-                                "the member's version has no events; upgrade all members to 0.5.0 or later"});
-  }
-  return page;
 }
 
 }  // namespace holdfast::client

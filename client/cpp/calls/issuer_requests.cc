@@ -14,8 +14,7 @@ Result<void> change_issuer(sdk::Runtime& runtime, const char* what, Ask ask) {
   const auto start = [what, ask = std::move(ask)](sdk::Engine& engine) {
     return engine.caller().call<bool>({what, session::Repeat::kNever, engine.call_deadline()}, ask);
   };
-  return sdk::with_required_release(what, runtime.run<bool>(start, holdfast::Errc::kUnknown), "0.8.0")
-      .map([](bool) {});
+  return runtime.run<bool>(start, holdfast::Errc::kUnknown).map([](bool) {});
 }
 
 }  // namespace
@@ -53,11 +52,9 @@ Result<std::vector<IssuerInfo>> Client::issuers() {
     return sdk::ask_for_page<Issuers>(kj::mv(request), cursor,
                                       [](auto list) { return read_issuers<IssuerInfo>(list); });
   };
-  const char* const what = "list the issuers";
-  const auto start = [what, ask](sdk::Engine& engine) {
-    return sdk::read_pages<Issuers>(engine, {what, ask, sdk::append_items<IssuerInfo>});
-  };
-  return sdk::with_required_release(what, impl_->runtime->run<Issuers>(start), "0.8.0");
+  return impl_->runtime->run<Issuers>([ask](sdk::Engine& engine) {
+    return sdk::read_pages<Issuers>(engine, {"list the issuers", ask, sdk::append_items<IssuerInfo>});
+  });
 }
 
 }  // namespace holdfast::client

@@ -237,7 +237,6 @@ kj::Promise<Result<std::uint64_t>> proclaim(Engine& engine, std::string name, To
 kj::Promise<Result<std::uint64_t>> proclaim_again(Engine& engine, std::string name, Token token,
                                                   Proclamation lost) {
   Request about{"proclaim in election \"" + name + "\"", session::Repeat::kHarmless, engine.call_deadline()};
-  about.feature_level = kDeferredRunsLevel;
   return engine.caller().call<std::uint64_t>(
       std::move(about), [name = std::move(name), token, lost = std::move(lost)](const Attempt& attempt) {
         auto request = attempt.link.locks().proclaimRequest();

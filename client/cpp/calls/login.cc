@@ -20,7 +20,7 @@ constexpr milliseconds kWhileAuthIsOff{60'000};
 
 kj::Promise<Result<LoginToken>> log_in(Caller& caller, std::string user, std::string password,
                                        Instant deadline, bool serializable) {
-  const Request about{.what = "log in", .deadline = deadline, .is_login = true};
+  const Request about = for_any_release({.what = "log in", .deadline = deadline, .is_login = true});
   return caller.call<LoginToken>(
       about, [user = std::move(user), password = std::move(password), serializable](const Attempt& attempt) {
         auto request = attempt.link.auth().logInRequest();

@@ -75,7 +75,7 @@ kj::Promise<Changed> change(Engine& engine, std::string what, std::string about,
                             Errc done_if, MemberChange after, Make make) {
   return engine.caller()
       .call<MemberChange>(
-          {what + " \"" + about + "\"", Repeat::kHarmless, deadline},
+          for_any_release({what + " \"" + about + "\"", Repeat::kHarmless, deadline}),
           [about, done_if, after = std::move(after), make = std::move(make)](const Attempt& attempt) {
             auto request = make(attempt.link.cluster());
             attempt.fill(request.initCall());
@@ -138,7 +138,8 @@ kj::Promise<Changed> repeat_while(Errc pending, Engine& engine, Instant deadline
 
 kj::Promise<Result<client::Membership>> members(Engine& engine) {
   return engine.caller().call<client::Membership>(
-      {"list the members", Repeat::kRead, engine.call_deadline()}, [](const Attempt& attempt) {
+      for_any_release({"list the members", Repeat::kRead, engine.call_deadline()}),
+      [](const Attempt& attempt) {
         auto request = attempt.link.cluster().membersRequest();
         attempt.fill(request.initCall());
         return ask_for_outcome<client::Membership>(kj::mv(request), read_members);
@@ -178,8 +179,8 @@ kj::Promise<Changed> resize(Engine& engine, std::uint32_t size) {
                                          [](Cluster::Changed::Reader) { return MemberChange(); });
   };
   return repeat_while(Errc::kChangeInProgress, engine, deadline, [&engine, deadline, attempt_resize] {
-    return engine.caller().call<MemberChange>({"resize the cluster", Repeat::kHarmless, deadline},
-                                              attempt_resize);
+    return engine.caller().call<MemberChange>(
+        for_any_release({"resize the cluster", Repeat::kHarmless, deadline}), attempt_resize);
   });
 }
 

@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <iterator>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,8 +18,7 @@ namespace holdfast::sdk {
 template <typename List>
 struct ListPage {
   List list;
-  std::optional<std::string>
-      next;  ///< none: the member does not support pages, and this is the complete list
+  std::string next;  ///< the cursor of the next page; empty on the last page
 };
 
 template <typename List>
@@ -43,8 +41,7 @@ Exchange<ListPage<List>> ask_for_page(capnp::Request<Params, Results>&& request,
                                       Read read) {
   request.initPage().setCursor(as_text(cursor));
   return ask_for_outcome<ListPage<List>>(kj::mv(request), [read](auto ok) {
-    return ListPage<List>{read(ok),
-                          ok.hasPage() ? std::optional(string_of(ok.getPage().getNext())) : std::nullopt};
+    return ListPage<List>{read(ok), string_of(ok.getPage().getNext())};
   });
 }
 
@@ -59,14 +56,13 @@ kj::Promise<Result<List>> read_pages(Engine& engine, PagedRead<List> read, const
   return page.then([&engine, read = std::move(read), all = std::move(all),
                     is_first](Result<ListPage<List>> received) mutable -> kj::Promise<Result<List>> {
     if (!received) return Result<List>(fail(std::move(received).error()));
-    if (is_first || !received->next) {
+    if (is_first) {
       all = std::move(received->list);
     } else {
       read.append(all, std::move(received->list));
     }
-    const std::string next = received->next.value_or("");
-    if (next.empty()) return Result<List>(std::move(all));
-    return read_pages(engine, std::move(read), next, std::move(all));
+    if (received->next.empty()) return Result<List>(std::move(all));
+    return read_pages(engine, std::move(read), received->next, std::move(all));
   });
 }
 

@@ -6,7 +6,6 @@
 
 #include "base/instance_choice.h"
 #include "client/cpp/calls/pages.h"
-#include "client/cpp/calls/requests.h"
 #include "client/cpp/calls/wire.h"
 #include "client/cpp/checks/check_rules.h"
 #include "client/cpp/client_impl.h"
@@ -36,15 +35,11 @@ client::Instance instance_of(schema::Registry::Instance::Reader in) {
   return instance;
 }
 
-namespace {
-
-kj::Promise<Result<Revision>> send_instance(Engine& engine, std::string service, client::Instance instance,
-                                            LeaseId lease, Revision registered_at, Instant deadline,
-                                            bool shared, std::uint64_t sequence) {
+kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
+                                                client::Instance instance, LeaseId lease,
+                                                Revision registered_at, Instant deadline, bool shared,
+                                                std::uint64_t sequence) {
   Request about{"register \"" + service + "/" + instance.id + "\"", Repeat::kHarmless, deadline, bool(lease)};
-  constexpr std::uint16_t kSharedInstancesLevel = 11;
-  about.feature_level =
-      std::max(level_of_sequence(sequence), shared ? kSharedInstancesLevel : std::uint16_t{0});
   instance.lease = {lease.value()};
   return engine.caller().call<Revision>(
       std::move(about), [service = std::move(service), instance = std::move(instance), registered_at, shared,
@@ -62,40 +57,13 @@ kj::Promise<Result<Revision>> send_instance(Engine& engine, std::string service,
       });
 }
 
-/// A member before 0.4.0 ignores strict_health and reports success.
-kj::Promise<Result<Revision>> confirm_strict_health(Engine& engine, std::string service, std::string id,
-                                                    Revision registered) {
-  return resolve(engine, std::move(service), {.with_removed = true, .id = std::move(id)})
-      .then([registered](Result<std::vector<client::Instance>> found) -> Result<Revision> {
-        if (!found || std::ranges::all_of(*found, &client::Instance::strict_health)) return registered;
-        return fail(Errc::kNotEnabled,
-                    "the member is too old for strict health; upgrade all members to 0.4.0");
-      });
-}
-
-}  // namespace
-
-kj::Promise<Result<Revision>> register_instance(Engine& engine, std::string service,
-                                                client::Instance instance, LeaseId lease,
-                                                Revision registered_at, Instant deadline, bool shared,
-                                                std::uint64_t sequence) {
-  if (!instance.strict_health || registered_at) {
-    return send_instance(engine, std::move(service), std::move(instance), lease, registered_at, deadline,
-                         shared, sequence);
-  }
-  return send_instance(engine, service, instance, lease, registered_at, deadline, shared, sequence)
-      .then([&engine, service, id = instance.id](Result<Revision> done) -> kj::Promise<Result<Revision>> {
-        if (!done) return done;
-        return confirm_strict_health(engine, service, id, *done);
-      });
-}
-
 kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::string id, LeaseId lease,
                                      Instant deadline, std::uint64_t sequence,
                                      const client::EndReason& reason) {
   Request about{"deregister \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever,
                 deadline, bool(lease)};
-  auto send = [service, id, lease, sequence, reason](const Attempt& attempt) {
+  auto send = [service = std::move(service), id = std::move(id), lease, sequence,
+               reason](const Attempt& attempt) {
     auto request = attempt.link.registry().deregisterRequest();
     write_end_reason(reason, request);
     attempt.fill(request.initCall());
@@ -116,14 +84,7 @@ kj::Promise<Result<void>> deregister(Engine& engine, std::string service, std::s
           return result;
         });
   };
-  return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)))
-      .then([&engine, service, id, lease, deadline, sequence,
-             reason](Result<void> done) -> kj::Promise<Result<void>> {
-        if (rejects_reason(done, reason)) return deregister(engine, service, id, lease, deadline, sequence);
-        // A restore has lowered the feature level.
-        const bool falls_back = !done && sequence != 0 && done.error().code == Errc::kNotEnabled;
-        return falls_back ? deregister(engine, service, id, lease, deadline) : done;
-      });
+  return without_value(engine.caller().call<std::uint64_t>(std::move(about), std::move(send)));
 }
 
 kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std::string id,
@@ -131,7 +92,6 @@ kj::Promise<Result<void>> mark_instance(Engine& engine, std::string service, std
                                         std::uint64_t sequence) {
   Request about{"mark \"" + service + "/" + id + "\"", lease ? Repeat::kHarmless : Repeat::kNever, deadline,
                 bool(lease)};
-  about.feature_level = level_of_sequence(sequence);
   auto send = [service = std::move(service), id = std::move(id), result = std::move(result), lease,
                sequence](const Attempt& attempt) {
     auto request = attempt.link.registry().markRequest();
@@ -168,11 +128,9 @@ kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::
                                                            client::ResolveOptions options) {
   using Instances = std::vector<client::Instance>;
   std::string what = "resolve \"" + service + "\"";
-  // An older member knows only some of the filters, and any member sorts only one page.
-  auto choose = [options](Result<Instances> found) {
-    if (!found) return found;
-    std::erase_if(*found, [&options](const client::Instance& one) { return !is_wanted(options, one); });
-    sort_nearest_first(*found, options.near);
+  // A member sorts only one page.
+  auto sort_all = [zone = options.near](Result<Instances> found) {
+    if (found) sort_nearest_first(*found, zone);
     return found;
   };
   auto ask = [service = std::move(service), options = std::move(options)](const Attempt& attempt,
@@ -191,7 +149,7 @@ kj::Promise<Result<std::vector<client::Instance>>> resolve(Engine& engine, std::
     });
   };
   return read_pages<Instances>(engine, {std::move(what), std::move(ask), append_items})
-      .then(std::move(choose));
+      .then(std::move(sort_all));
 }
 
 namespace {
@@ -219,10 +177,8 @@ kj::Promise<Result<void>> register_without_lease(Engine& engine, std::string ser
   return register_instance(engine, std::move(service), before_first_check(std::move(instance)), {}, {},
                            engine.call_deadline())
       .then([](Result<Revision> done) -> Result<void> {
-        if (done) return {};
-        // An older member does not see that the lease is left out on purpose.
-        if (!done.error().message.ends_with("needs a lease; grant one first")) return fail(done.error());
-        return fail(Errc::kNotEnabled, "the member is too old for instances without a lease; upgrade it");
+        if (!done) return fail(std::move(done.error()));
+        return {};
       });
 }
 

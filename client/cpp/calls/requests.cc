@@ -1,8 +1,10 @@
 #include "client/cpp/calls/requests.h"
 
-#include <memory>
+#include <cstdint>
+#include <string>
 #include <utility>
 
+#include "base/served_level.h"
 #include "client/cpp/calls/wire.h"
 
 namespace holdfast::sdk {
@@ -10,6 +12,21 @@ namespace holdfast::sdk {
 namespace {
 
 struct Nothing {};
+
+struct GrantResponse {
+  Granted granted;
+  std::uint16_t feature_level = 0;
+};
+
+/// The lease is revoked, because it could otherwise stay for a long TTL.
+kj::Promise<Result<Granted>> reject_grant(Caller& caller, LeaseId lease, Instant deadline) {
+  return revoke_lease(caller, lease, deadline).then([](const Result<void>&) -> Result<Granted> {
+    return fail(Errc::kNotEnabled, "the cluster is below feature level " +
+                                       std::to_string(kOldestServedLevel) +
+                                       ", which this SDK needs; upgrade all members to 0.8.0 or later, and "
+                                       "run them without --hold-feature-level");
+  });
+}
 
 kj::Promise<Result<void>> without_value(kj::Promise<Result<Nothing>> promise) {
   return promise.then([](Result<Nothing> result) -> Result<void> {
@@ -24,26 +41,27 @@ kj::Promise<Result<void>> without_value(kj::Promise<Result<Nothing>> promise) {
 
 kj::Promise<Result<Granted>> grant_lease(Caller& caller, std::string what, milliseconds ttl, Instant deadline,
                                          session::Repeat repeat, LeaseId wanted) {
-  return caller.call<Granted>({std::move(what), repeat, deadline}, [ttl, wanted](const Attempt& attempt) {
+  const auto ask = [ttl, wanted](const Attempt& attempt) {
     auto request = attempt.link.leases().grantRequest();
     attempt.fill(request.initCall());
     request.setTtlMs(static_cast<std::uint64_t>(ttl.count()));
     request.setLease(wanted.value());
-    return ask_for_outcome<Granted>(kj::mv(request), [](schema::Leases::Granted::Reader granted) {
-      return Granted{LeaseId(granted.getLease()), milliseconds(granted.getTtlMs()),
-                     granted.getFeatureLevel()};
+    return ask_for_outcome<GrantResponse>(kj::mv(request), [](schema::Leases::Granted::Reader ok) {
+      return GrantResponse{{LeaseId(ok.getLease()), milliseconds(ok.getTtlMs())}, ok.getFeatureLevel()};
     });
-  });
-}
-
-bool rejects_reason(const Result<void>& result, const client::EndReason& reason) {
-  return !result && !reason.empty() &&
-         (result.error().code == Errc::kNotEnabled || result.error().code == Errc::kInvalidArgument);
+  };
+  return caller.call<GrantResponse>({std::move(what), repeat, deadline}, ask)
+      .then([&caller, deadline](Result<GrantResponse> response) -> kj::Promise<Result<Granted>> {
+        if (!response) return Result<Granted>(fail(std::move(response.error())));
+        if (response->feature_level < kOldestServedLevel)
+          return reject_grant(caller, response->granted.lease, deadline);
+        return Result<Granted>(response->granted);
+      });
 }
 
 kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant deadline,
                                        const client::EndReason& reason) {
-  auto revoked = without_value(caller.call<Nothing>(
+  return without_value(caller.call<Nothing>(
       {"revoke a lease", session::Repeat::kHarmless, deadline}, [lease, reason](const Attempt& attempt) {
         auto request = attempt.link.leases().revokeRequest();
         attempt.fill(request.initCall());
@@ -57,11 +75,6 @@ kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant de
               return result;
             });
       }));
-  if (reason.empty()) return revoked;
-  return revoked.then([&caller, lease, deadline, reason](Result<void> done) -> kj::Promise<Result<void>> {
-    if (rejects_reason(done, reason)) return revoke_lease(caller, lease, deadline);
-    return done;
-  });
 }
 
 kj::Promise<Result<void>> cancel_claim(Caller& caller, Claim claim, Instant deadline) {
@@ -108,20 +121,12 @@ kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant
           return is_copy && is_safe() ? Nothing{} : result;
         });
   };
-  auto released = without_value(caller.call<Nothing>(std::move(about), std::move(ask)));
-  if (release.reason.empty()) return released;
-  return released.then([&caller, release = std::move(release), deadline,
-                        is_safe = std::move(is_safe)](Result<void> done) -> kj::Promise<Result<void>> {
-    if (!rejects_reason(done, release.reason)) return done;
-    return release_claim(caller, {release.lock, release.token, release.successor}, deadline, is_safe);
-  });
+  return without_value(caller.call<Nothing>(std::move(about), std::move(ask)));
 }
 
 kj::Promise<Result<Token>> downgrade_claim(Caller& caller, const Claim& claim, Token token,
                                            Instant deadline) {
-  const auto repeated = std::make_shared<bool>(false);  // owners: the attempts and the continuation
-  const auto ask = [claim, token, repeated](const Attempt& attempt) {
-    *repeated = attempt.repeated;
+  const auto ask = [claim, token](const Attempt& attempt) {
     auto request = attempt.link.locks().downgradeRequest();
     attempt.fill(request.initCall());
     request.setLock(as_text(claim.lock));
@@ -130,14 +135,8 @@ kj::Promise<Result<Token>> downgrade_claim(Caller& caller, const Claim& claim, T
     return ask_for_outcome<Token>(kj::mv(request),
                                   [](schema::Locks::Grant::Reader grant) { return Token(grant.getToken()); });
   };
-  return caller
-      .call<Token>({"downgrade \"" + claim.lock + "\"", session::Repeat::kHarmless, deadline, true}, ask)
-      .then([repeated](Result<Token> shared) {
-        // An earlier attempt can still arrive after the feature level has risen.
-        if (!shared && shared.error().code == Errc::kNotEnabled && *repeated)
-          shared.error().code = Errc::kUnknown;
-        return shared;
-      });
+  return caller.call<Token>({"downgrade \"" + claim.lock + "\"", session::Repeat::kHarmless, deadline, true},
+                            ask);
 }
 
 }  // namespace holdfast::sdk

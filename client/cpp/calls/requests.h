@@ -18,16 +18,14 @@ namespace holdfast::sdk {
 struct Granted {
   LeaseId lease;
   milliseconds ttl{0};
-  std::uint16_t level = 0;  ///< see session::Lease
 };
 
 /// kHarmless repeats after a lost answer: the lease that may have been granted is used by nobody and ends by
 /// itself. `what` begins the message of an error. `wanted`: the lease's number; zero: any.
+/// Errors: also kNotEnabled if the cluster is below kOldestServedLevel.
 kj::Promise<Result<Granted>> grant_lease(Caller& caller, std::string what, milliseconds ttl, Instant deadline,
                                          session::Repeat repeat = session::Repeat::kHarmless,
                                          LeaseId wanted = {});
-/// Whether to repeat a request without its reason, because a restore may have lowered the feature level.
-bool rejects_reason(const Result<void>& result, const client::EndReason& reason);
 /// A lease that is gone when an earlier attempt may have ended it counts as revoked.
 kj::Promise<Result<void>> revoke_lease(Caller& caller, LeaseId lease, Instant deadline,
                                        const client::EndReason& reason = {});
@@ -52,7 +50,7 @@ struct Release {
 kj::Promise<Result<void>> release_claim(Caller& caller, Release release, Instant deadline,
                                         std::function<bool()> is_safe);
 /// Returns: the token of the shared hold. `token` is that of the exclusive hold.
-/// Errors: kNotHolder; kNotEnabled, only if no attempt can have taken effect; kUnavailable, kUnknown.
+/// Errors: kNotHolder, kUnavailable, kUnknown.
 kj::Promise<Result<Token>> downgrade_claim(Caller& caller, const Claim& claim, Token token, Instant deadline);
 
 }  // namespace holdfast::sdk

@@ -19,18 +19,14 @@ struct ForgottenRuns {
   bool more = false;
 };
 
-using sdk::with_required_release;
-
 /// `ask(attempt)` makes the exchange of one attempt.
 template <typename T, typename Ask>
-Result<T> call_sharing(sdk::Runtime& runtime, const char* what, session::Repeat repeat, Ask ask,
-                       const char* release = "0.6.0") {
+Result<T> call_sharing(sdk::Runtime& runtime, const char* what, session::Repeat repeat, Ask ask) {
   const auto start = [what, repeat, ask = std::move(ask)](sdk::Engine& engine) {
     return engine.caller().call<T>({what, repeat, engine.call_deadline()}, ask);
   };
   const bool is_read = repeat == session::Repeat::kRead;
-  return with_required_release(
-      what, runtime.run<T>(start, is_read ? holdfast::Errc::kCancelled : holdfast::Errc::kUnknown), release);
+  return runtime.run<T>(start, is_read ? holdfast::Errc::kCancelled : holdfast::Errc::kUnknown);
 }
 
 template <typename Item, typename Ask>
@@ -38,7 +34,7 @@ Result<std::vector<Item>> list_sharing(sdk::Runtime& runtime, const char* what, 
   const auto start = [what, ask = std::move(ask)](sdk::Engine& engine) {
     return sdk::read_pages<std::vector<Item>>(engine, {what, ask, sdk::append_items<Item>});
   };
-  return with_required_release(what, runtime.run<std::vector<Item>>(start));
+  return runtime.run<std::vector<Item>>(start);
 }
 
 /// Unlike read_clients(), converts the times of the tokens to time points.
@@ -113,8 +109,7 @@ Result<WatcherPage> Client::watchers(WatchersOptions options) {
       return page;
     });
   };
-  return call_sharing<WatcherPage>(*impl_->runtime, "list the watchers", session::Repeat::kRead, ask,
-                                   "0.8.0");
+  return call_sharing<WatcherPage>(*impl_->runtime, "list the watchers", session::Repeat::kRead, ask);
 }
 
 Result<void> Client::set_quota(Quota quota) {

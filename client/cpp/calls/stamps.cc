@@ -96,7 +96,7 @@ kj::Promise<void> Stamps::grant() {
         refused_.reset();
         LeaseId lease = granted->lease;
         current_ = kj::refcounted<Session>(lease);
-        keeper_.keep(std::make_shared<session::Lease>(lease, granted->ttl, start, granted->level),
+        keeper_.keep(std::make_shared<session::Lease>(lease, granted->ttl, start),
                      {.on_lost = [this, lease](Error) { ended(lease); }});
       });
 }

@@ -19,16 +19,6 @@ namespace holdfast::sdk {
 /// The member's version is too old to have the method that was called.
 Error unknown_call();
 
-/// Names the release in the error of a member that lacks the method.
-template <typename T>
-client::Result<T> with_required_release(const char* what, client::Result<T> result,
-                                        const char* release = "0.6.0") {
-  if (result || result.error().message != unknown_call().message) return result;
-  return tl::unexpected(client::Error{client::Errc::kNotEnabled, std::string("the member's version cannot ") +
-                                                                     what + "; upgrade all members to " +
-                                                                     release + " or later"});
-}
-
 /// The range of one key, or of all keys that begin with it.
 struct KeyRange {
   std::string begin;

@@ -24,11 +24,6 @@ milliseconds progress_interval(const client::WatchOptions& options) {
   return std::min<milliseconds>(options.progress, std::chrono::hours(24));
 }
 
-/// Members of the first release do not say what was replaced.
-bool lacks_previous(schema::Config::Change::Reader change) {
-  return !change.hasPrevious() && (change.getDeleted() || change.getEntry().getVersion() > 1);
-}
-
 std::size_t weight_of(const client::KeyValue& entry) { return entry.key.size() + entry.value.size(); }
 
 }  // namespace
@@ -102,11 +97,6 @@ kj::Promise<Result<schema::Handle::Client>> ConfigWatch::subscribe(const Attempt
 
 void ConfigWatch::begun(schema::Config::Watching::Reader watching) {
   watch_id_ = string_of(watching.getWatchId());
-  if (watch_id_.empty() && !further_prefixes_.empty()) {  // the member would report only the first prefix
-    cut_tie();
-    return ended(
-        {Errc::kUnavailable, "the member's version cannot watch layers; upgrade all members to 0.8.0", {}});
-  }
   if (!start_) {
     start_ = Revision(watching.getStartRevision());
     // A watch from now on is pinned: at another member it goes on from here.
@@ -132,37 +122,19 @@ void ConfigWatch::on_room() {
   }
 }
 
-/// Members of the first release do not filter.
-bool ConfigWatch::wants(schema::Config::Change::Reader change) const {
-  return change.getDeleted() ? options_.deletes : options_.puts;
-}
-
 kj::Promise<void> ConfigWatch::receive(schema::Config::Watcher::ChangesParams::Reader params) {
-  std::vector<schema::Config::Change::Reader> changes;
+  const auto changes = params.getChanges();
   std::vector<Revision> revisions;
-  for (auto change : params.getChanges()) {
-    if (!wants(change)) {
-      continue;
-    }
-    if (options_.previous && lacks_previous(change)) {
-      unsubscribed();
-      ended({Errc::kNotEnabled,
-             "the member's version does not report previous values in watches; upgrade the member",
-             {}});
-      return kj::READY_NOW;
-    }
-    changes.push_back(change);
-    revisions.emplace_back(change.getEntry().getModRevision());
-  }
+  for (const auto change : changes) revisions.emplace_back(change.getEntry().getModRevision());
   const Revision next = std::max(Revision(params.getNextRevision()), Revision(1));
   const std::size_t drop = position_.take(revisions, next, params.getEpoch());
   std::vector<WatchItem> items;
-  for (std::size_t i = drop; i < changes.size(); ++i) {
+  for (auto i = static_cast<unsigned>(drop); i < changes.size(); ++i) {
     const Revision after = i + 1 < changes.size() ? revisions[i + 1] : next;
     items.push_back({read_event(changes[i]), after.previous().value()});
     begun_ = after == revisions[i] ? after : Revision();
   }
-  const bool is_progress = options_.progress > milliseconds(0) && params.getChanges().size() == 0;
+  const bool is_progress = options_.progress > milliseconds(0) && changes.size() == 0;
   if (drop == changes.size() && (is_progress || (begun_ && next > begun_))) {
     items.push_back({std::nullopt, next.previous().value()});
     if (next > begun_) {

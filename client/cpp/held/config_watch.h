@@ -47,7 +47,6 @@ class ConfigWatch : public Subscription {
   void unsubscribed() override;
   /// The newest revision of which the watch has received anything.
   session::WatchPosition::Seen position() const { return position_.seen(); }
-  /// Empty if the member is older than 0.8.0.
   const std::string& watch_id() const { return watch_id_; }
 
  private:
@@ -61,7 +60,6 @@ class ConfigWatch : public Subscription {
   void begun(schema::Config::Watching::Reader watching);
   void cut_tie();
   kj::Promise<void> receive(schema::Config::Watcher::ChangesParams::Reader params);
-  bool wants(schema::Config::Change::Reader change) const;
 
   const client::WatchOptions options_;
   const KeyRange range_;

@@ -23,7 +23,7 @@ std::vector<session::RenewalResult> read_renewals(schema::Leases::KeptAlive::Rea
   const auto claims = kept.getClaims();
   std::vector<session::RenewalResult> results;
   for (unsigned i = 0; i < ttls.size(); ++i) {
-    session::RenewalResult result{time_of(ttls[i]), kept.getFeatureLevel()};
+    session::RenewalResult result{time_of(ttls[i])};
     if (i < claims.size()) result.claim = read_verdict(claims[i]);
     if (i < instances.size()) result.instances = instances[i];
     if (i < sequences.size()) result.sequence = sequences[i];
@@ -138,6 +138,8 @@ kj::Promise<void> LeaseKeeper::send(std::shared_ptr<Batch> batch, kj::Own<Link> 
 }
 
 kj::Promise<LeaseKeeper::Results> LeaseKeeper::ask(Batch& batch, Link& link) {
+  if (auto supported = link.check_level(); !supported)
+    return Results(std::unexpected(LinkFailure::response(std::move(supported.error()))));
   const Instant sent_at = now();
   std::vector<LeaseId> ids;
   std::vector<ClaimBelief> claims;

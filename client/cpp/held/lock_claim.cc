@@ -152,7 +152,7 @@ kj::Promise<Result<void>> LockClaim::wait_lost(std::uint64_t guard) {
 }
 
 void LockClaim::set_end_reason(client::EndReason reason) {
-  if (claim_.lease() && claim_.lease()->accepts_reasons()) end_reason_ = std::move(reason);
+  if (claim_.lease()) end_reason_ = std::move(reason);
 }
 
 void LockClaim::hold_ended(const Result<void>& result) {
@@ -174,29 +174,24 @@ bool LockClaim::needs_downgrade() const {
 }
 
 kj::Promise<Result<void>> LockClaim::downgrade() {
-  const bool is_retry = claim_.downgrade() == Downgrade::kUncertain;
   claim_.set_downgrade(Downgrade::kUncertain);
   return downgrade_claim(engine_.caller(), remote_claim(), claim_.token(), engine_.call_deadline())
-      .then([&engine = engine_, number = number_, is_retry](Result<Token> token) -> Result<void> {
+      .then([&engine = engine_, number = number_](Result<Token> token) -> Result<void> {
         // Another thread may have released the last read guard in the meantime.
         auto* const claim = engine.find<LockClaim>(number);
         if (claim == nullptr || claim->guards_.empty()) return {};
-        if (claim->claim_.state() == State::kHeld) return claim->downgraded(std::move(token), is_retry);
+        if (claim->claim_.state() == State::kHeld) return claim->downgraded(std::move(token));
         return fail(claim->named(Errc::kNotHolder, "the lock was lost before it was downgraded"));
       });
 }
 
-Result<void> LockClaim::downgraded(Result<Token> token, bool is_retry) {
+Result<void> LockClaim::downgraded(Result<Token> token) {
   if (token) {
     claim_.set_downgrade(Downgrade::kDone, *token);
     read_token_->store(*token);
     return {};
   }
   const Errc code = token.error().code;
-  if (code == Errc::kNotEnabled) {
-    if (!is_retry) claim_.set_downgrade(Downgrade::kNone);
-    return {};
-  }
   if (code == Errc::kNotHolder || code == Errc::kLeaseNotFound) {
     lease_lost({Errc::kLeaseNotFound, "the lock was lost before it was downgraded", {}});
     return fail(Errc::kNotHolder, token.error().message);

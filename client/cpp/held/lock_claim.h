@@ -152,7 +152,7 @@ class LockClaim final : public Task {
   bool is_shared() const { return options_.shared || claim_.downgrade() != Downgrade::kNone; }
   bool needs_downgrade() const;
   kj::Promise<Result<void>> downgrade();
-  Result<void> downgraded(Result<Token> token, bool is_retry);
+  Result<void> downgraded(Result<Token> token);
   /// Releases or cancels the claim in the cluster, without revoking the lease.
   kj::Promise<Result<void>> end_hold();
   kj::Promise<Result<void>> send_release(const std::string& successor, Instant deadline);

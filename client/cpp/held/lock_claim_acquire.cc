@@ -32,12 +32,6 @@ constexpr milliseconds kBetweenLooks{100};
 
 bool may_pass(Errc code) { return is_unknown(code) || is_safe_to_retry(code); }
 
-/// The feature level that a member must support for the request.
-std::uint16_t level_of_claim(const client::LockOptions& options, const session::Claim& claim) {
-  if (options.at_most != milliseconds(0) || claim.defers_run()) return kDeferredRunsLevel;
-  return options.keep != milliseconds(0) ? kCleanupLevel : level_of_sequence(claim.sequence());
-}
-
 }  // namespace
 
 template <typename T>
@@ -165,7 +159,7 @@ kj::Promise<Result<HeldLock>> LockClaim::grant_new_lease() {
     }
     outage_ended();
     trouble_.reset();
-    use(std::make_shared<session::Lease>(granted->lease, granted->ttl, start, granted->level),
+    use(std::make_shared<session::Lease>(granted->lease, granted->ttl, start),
         make_fork_safe<LeaseState>(granted->lease, Instant::min()), false);
     return advance();
   });
@@ -235,7 +229,6 @@ kj::Promise<Result<HeldLock>> LockClaim::request() {
 
 kj::Promise<Result<LockGrant>> LockClaim::try_once() {
   Request about{"lock \"" + name_ + "\"", Repeat::kHarmless, deadline_, true};
-  about.feature_level = level_of_claim(options_, claim_);
   return engine_.caller()
       .call<LockGrant>(std::move(about),
                        [this](const Attempt& attempt) {
@@ -262,8 +255,7 @@ kj::Promise<Result<LockGrant>> LockClaim::queue() {
 kj::Promise<Result<LockGrant>> LockClaim::wait_over(kj::Own<Link> link) {
   using Ended = std::expected<LockGrant, LinkFailure>;
   Link& used = *link;
-  if (auto supported = used.check_level(level_of_claim(options_, claim_)); !supported)
-    return Reply(fail(std::move(supported).error()));
+  if (auto supported = used.check_level(); !supported) return Reply(fail(std::move(supported).error()));
   auto useless =
       link->useless().then([](LinkFailure why) -> Ended { return std::unexpected(std::move(why)); });
   auto waiting =

@@ -46,12 +46,6 @@ schema::Locks::Mode mode_of(const LockWish& request) {
   return request.options.shared ? Mode::SHARED : Mode::EXCLUSIVE;
 }
 
-/// Releases up to 0.3.0 reject a minimum hold time with this error.
-bool is_unknown_mode(const Error& error) {
-  return error.code == Errc::kInvalidArgument &&
-         error.message.find("the lock's mode is unknown") != std::string::npos;
-}
-
 }  // namespace
 
 HeldLocks::Claim LockWish::claim() const {
@@ -93,14 +87,8 @@ Exchange<LockGrant> ask_for_lock(const Attempt& attempt, const LockWish& request
        request.inside, options.at_least, options.keep, defers_run, options.at_most},
       claim.sequence};
   write_lock_request(record, message.initAcquire());
-  auto exchange = ask_for_outcome<LockGrant>(kj::mv(message), [](schema::Locks::Grant::Reader grant) {
+  return ask_for_outcome<LockGrant>(kj::mv(message), [](schema::Locks::Grant::Reader grant) {
     return LockGrant{Token(grant.getToken()), LeaseId(grant.getOuterLease()), grant.getRunStarted()};
-  });
-  if (options.at_least == milliseconds(0)) return exchange;
-  return std::move(exchange).then([](Result<LockGrant> grant) -> Result<LockGrant> {
-    if (grant || !is_unknown_mode(grant.error())) return grant;
-    return fail(Errc::kNotEnabled,
-                "the member's version does not support a minimum hold time; upgrade all members");
   });
 }
 

@@ -17,7 +17,6 @@
 #include "client/cpp/checks/probe.h"
 #include "client/cpp/clock.h"
 #include "net/connect.h"
-#include "schema/instance.h"
 
 namespace holdfast::sdk {
 
@@ -103,8 +102,7 @@ kj::Promise<Result<void>> RegistrationKeeper::register_once() {
           error.code = is_unknown(error.code) ? Errc::kUnavailable : error.code;
           return Result<void>(fail(std::move(error)));
         }
-        registration_.use(
-            std::make_shared<session::Lease>(granted->lease, granted->ttl, start, granted->level));
+        registration_.use(std::make_shared<session::Lease>(granted->lease, granted->ttl, start));
         lease_state_->renew(lease(), registration_.lease()->until());
         const auto renewed = [this](const session::Renewed& news) {
           const State before = registration_.state();
@@ -168,28 +166,23 @@ kj::Promise<Result<void>> RegistrationKeeper::send_own_instance(Instant deadline
 
 kj::Promise<Result<void>> RegistrationKeeper::send_in_order(Write write, Send send) {
   const session::Registration::Request request = registration_.begin(write);
-  auto sent = send(request);
-  return sent.then(
-      [this, request, send = kj::mv(send)](Result<Revision> done) mutable -> kj::Promise<Result<void>> {
-        if (done) {
-          registration_.succeeded(request, *done);
-          if (request.write == Write::kRegistration && registration_.state() == State::kRegistered) listed();
-          return Result<void>();
-        }
-        const Error& error = done.error();
-        if (registration_.falls_back(request, error.code)) return send_in_order(request.write, kj::mv(send));
-        if (request.write == Write::kHealth && error.code == Errc::kNotEnabled && !checker_) {
-          marked_.reset();
-        } else if (error.code == Errc::kLeaseNotFound && request.lease == lease()) {
-          engine_.keeper().drop(request.lease);
-          lease_lost(error);
-        } else {
-          const State before = registration_.state();
-          registration_.failed(request, error.code);
-          follow(before, error);
-        }
-        return Result<void>(fail(error));
-      });
+  return send(request).then([this, request](Result<Revision> done) -> Result<void> {
+    if (done) {
+      registration_.succeeded(request, *done);
+      if (request.write == Write::kRegistration && registration_.state() == State::kRegistered) listed();
+      return {};
+    }
+    const Error& error = done.error();
+    if (error.code == Errc::kLeaseNotFound && request.lease == lease()) {
+      engine_.keeper().drop(request.lease);
+      lease_lost(error);
+    } else {
+      const State before = registration_.state();
+      registration_.failed(request, error.code);
+      follow(before, error);
+    }
+    return fail(error);
+  });
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::send_registration(client::Instance instance, Instant deadline) {
@@ -197,21 +190,12 @@ kj::Promise<Result<void>> RegistrationKeeper::send_registration(client::Instance
     return Result<void>(
         fail(Errc::kLeaseNotFound, named("its lease expired or was revoked before it was registered")));
   }
-  const bool is_plain = !has_details(instance) && !instance.strict_health && !options_.shared;
-  const auto send = [this, instance = std::move(instance),
-                     deadline](const session::Registration::Request& request) {
+  auto send = [this, instance = std::move(instance),
+               deadline](const session::Registration::Request& request) {
     return register_instance(engine_, service_, instance, request.lease, request.registered_at, deadline,
                              options_.shared, request.sequence);
   };
-  return send_in_order(Write::kRegistration, [send, is_plain](session::Registration::Request request) {
-    return send(request).then(
-        [send, is_plain, request](Result<Revision> done) mutable -> kj::Promise<Result<Revision>> {
-          const bool is_too_old = !done && done.error().code == Errc::kNotEnabled && request.sequence == 0;
-          // Below feature level 6, a registration replaces any instance with the same ID.
-          if (is_too_old && is_plain && std::exchange(request.registered_at, {})) return send(request);
-          return done;
-        });
-  });
+  return send_in_order(Write::kRegistration, std::move(send));
 }
 
 kj::Promise<Result<void>> RegistrationKeeper::update(client::Instance instance) {
@@ -554,8 +538,7 @@ void RegistrationKeeper::close() {
 
 kj::Promise<Result<void>> RegistrationKeeper::send_deregistration(Instant deadline) {
   const auto request = registration_.begin(Write::kNone);
-  return deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence,
-                    registration_.lease()->accepts_reasons() ? end_reason_ : client::EndReason());
+  return deregister(engine_, service_, instance_.id, request.lease, deadline, request.sequence, end_reason_);
 }
 
 void RegistrationKeeper::revoke_later() {

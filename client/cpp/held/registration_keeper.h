@@ -55,7 +55,7 @@ class RegistrationKeeper final : public Task {
   /// Runs `write` after those that were asked for before.
   kj::Promise<Result<void>> in_turn(kj::Function<kj::Promise<Result<void>>()> write);
   // The functions from send_in_order() to send_health() require their turn.
-  /// Numbers the request, and repeats it without the number if the cluster is too old. Requires: a lease.
+  /// Numbers the request, sends it, and acts on its result. Requires: a lease.
   kj::Promise<Result<void>> send_in_order(Write write, Send send);
   kj::Promise<Result<void>> send_registration(client::Instance instance, Instant deadline);
   /// Registers instance_, and rolls back a deferred update if the cluster rejects it.

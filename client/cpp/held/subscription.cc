@@ -93,6 +93,8 @@ kj::Promise<void> Subscription::serve() {
         if (!link) {
           return again(nullptr, std::move(link.error()));
         }
+        if (auto supported = (*link)->check_level(); !supported)
+          return again(nullptr, std::move(supported.error()));
         return serve_over(kj::mv(*link));
       });
 }

@@ -62,7 +62,6 @@ class Channel final : private kj::TaskSet::ErrorHandler {
 
   /// Connects only to the configured endpoints. Requires: no link was made yet.
   void disable_discovery() { discovers_members_ = false; }
-  void learn(std::string_view address) { endpoints_.learn(address); }
   /// What this one hears of the cluster's members `other` is told as well: it may connect only when those
   /// that it began with are gone.
   void share_members_with(Channel& other) { other_ = &other; }

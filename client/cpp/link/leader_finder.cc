@@ -3,6 +3,7 @@
 #include <kj/timer.h>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "client/cpp/calls/wire.h"
@@ -16,6 +17,15 @@ constexpr Duration kPause = std::chrono::seconds(1);
 /// When the leader's address cannot be reached from here.
 constexpr Duration kLongestPause = std::chrono::minutes(1);
 constexpr milliseconds kPatience{1000};
+
+/// Returns: the leader's endpoint. Empty if the member is the leader, or does not report the endpoint.
+kj::Promise<std::string> ask_for_leader(Link& link) {
+  return link.cluster().selfRequest().send().then([](auto&& self) -> std::string {
+    const auto member = self.getMember();
+    if (member.getRole() == schema::Cluster::Role::LEADER || member.getLeader().size() == 0) return {};
+    return string_of(member.getLeaderEndpoint());
+  });
+}
 }  // namespace
 
 LeaderFinder::LeaderFinder(net::EventLoop& loop, Channel& calls, Channel& keepalives)
@@ -32,12 +42,12 @@ void LeaderFinder::called() {
 
 kj::Promise<void> LeaderFinder::look() {
   return calls_.link(now() + kPatience)
-      .then([this](Result<kj::Own<Link>> linked) -> kj::Promise<std::string> {
+      .then([](Result<kj::Own<Link>> linked) -> kj::Promise<std::string> {
         if (!linked) {
           return std::string();
         }
         auto& link = **linked;
-        return ask(link).attach(kj::mv(*linked));
+        return ask_for_leader(link).attach(kj::mv(*linked));
       })
       .exclusiveJoin(
           loop_.timer().afterDelay(delay(2 * Duration(kPatience))).then([]() { return std::string(); }))
@@ -57,33 +67,6 @@ kj::Promise<void> LeaderFinder::look() {
         next_look_ = now() + pause_;
         looking_ = false;
       });
-}
-
-kj::Promise<std::string> LeaderFinder::ask(Link& link) {
-  return link.cluster().selfRequest().send().then([this, &link](auto&& self) -> kj::Promise<std::string> {
-    if (self.getMember().getRole() == schema::Cluster::Role::LEADER ||
-        self.getMember().getLeader().size() == 0) {
-      return std::string();
-    }
-    if (self.getMember().getLeaderEndpoint().size() != 0)
-      return string_of(self.getMember().getLeaderEndpoint());
-    // An older member, whose status needs no right.
-    auto request = link.cluster().statusRequest();
-    request.initCall().setTimeoutMs(static_cast<std::uint32_t>(kPatience.count()));
-    return request.send().then([this](auto&& response) {
-      auto status = response.getStatus();
-      std::string leader;
-      for (auto member : status.getMembers()) {
-        std::string endpoint = string_of(member.getEndpoint());
-        calls_.learn(endpoint);
-        keepalives_.learn(endpoint);
-        if (member.getName() == status.getLeader()) {
-          leader = endpoint;
-        }
-      }
-      return leader;
-    });
-  });
 }
 
 void LeaderFinder::taskFailed(kj::Exception&&) {

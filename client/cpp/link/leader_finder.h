@@ -2,8 +2,6 @@
 
 #include <kj/async.h>
 
-#include <string>
-
 #include "base/time.h"
 #include "client/cpp/link/channel.h"
 #include "net/event_loop.h"
@@ -20,8 +18,6 @@ class LeaderFinder final : private kj::TaskSet::ErrorHandler {
   void called();
 
  private:
-  /// Where the leader is: empty if it is the member that was asked, or unknown.
-  kj::Promise<std::string> ask(Link& link);
   kj::Promise<void> look();
   void taskFailed(kj::Exception&&) override;
 

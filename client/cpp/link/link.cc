@@ -122,6 +122,11 @@ Result<void> Link::check_size(std::size_t bytes) const {
 
 Result<void> Link::check_level(std::uint16_t level) const {
   if (level <= max_feature_level_) return {};
+  if (max_feature_level_ < kOldestServedLevel) {
+    return fail(Errc::kNotEnabled, "the member at " + address_ +
+                                       " runs a version before 0.8.0, which this client needs; upgrade all "
+                                       "members to 0.8.0 or later");
+  }
   return fail(Errc::kNotEnabled, "the request needs feature level " + std::to_string(level) +
                                      ", which the member at " + address_ +
                                      " does not support; upgrade all members");

@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/served_level.h"
 #include "base/time.h"
 #include "client/cpp/session/search.h"
 #include "net/capnp/rpc_connection.h"
@@ -81,8 +82,10 @@ class Link final : public kj::Refcounted {
   bool had_leader() const { return had_leader_; }
   /// Whether the member reported other members when the connection was made.
   bool has_other_members() const { return has_other_members_; }
-  /// Errors: kNotEnabled if the member would ignore the request fields of that feature level.
-  Result<void> check_level(std::uint16_t level) const;
+  /// Call this before sending a request, because a member silently ignores the fields that it does not know.
+  /// The cluster's current level is not checked, because a starting member reports a low level for a moment.
+  /// Errors: kNotEnabled if the member's version does not support the feature level.
+  Result<void> check_level(std::uint16_t level = kOldestServedLevel) const;
 
  private:
   struct ProbePolicy {

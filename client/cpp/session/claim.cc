@@ -11,7 +11,6 @@ void Claim::use(std::shared_ptr<Lease> lease, bool is_reused) {
   lease_ = std::move(lease);
   is_lease_reused_ = is_reused;
   sequence_ = lease_->next_sequence();
-  defers_run_ = may_wait_for_run_ && lease_->accepts_deferred_runs();
   has_requested_ = false;
   forget_grant(State::kRequesting);
   publish();
@@ -24,23 +23,16 @@ void Claim::request_sent() {
 
 bool Claim::rejected(Errc error) {
   if (state_ != State::kRequesting && state_ != State::kWaiting) return false;
-  const bool falls_back = lease_->falls_back(sequence_, error);
-  if (falls_back && !is_lease_reused_) {
-    sequence_ = 0;
-    defers_run_ = false;
-    state_ = State::kRequesting;
-    return false;
-  }
   // A reused lease may belong to the client's previous user.
   const bool is_foreign = error == Errc::kPermissionDenied && is_lease_reused_ && open_requests_ == 0;
-  if (!falls_back && !is_foreign && error != Errc::kLeaseNotFound) return true;
+  if (!is_foreign && error != Errc::kLeaseNotFound) return true;
   state_ = State::kRestarting;
   return false;
 }
 
 /// The cluster has applied the request, so a late copy is a repetition and creates no claim.
 bool Claim::finish_rejected(Errc error, Instant now) {
-  return error == Errc::kLockHeld && !token_ && open_requests_ == 0 && sequence_ != 0 && released(now);
+  return error == Errc::kLockHeld && !token_ && open_requests_ == 0 && released(now);
 }
 
 void Claim::queued() {
@@ -158,8 +150,7 @@ void Claim::begin_release() {
 bool Claim::released(Instant now) {
   state_ = State::kFinished;
   if (lease_) lease_->believe({.attempt = attempt_, .is_finished = true});
-  if (HOLDFAST_SEEDED_BUG(client_reuses_an_unordered_lease)) return lease_ != nullptr;
-  return lease_ && sequence_ != 0 && lease_->is_reusable(now);
+  return lease_ && lease_->is_reusable(now);
 }
 
 /// Tells the lease what its renewals must state.

@@ -49,9 +49,9 @@ class Claim {
   enum class Downgrade { kNone, kUncertain, kDone };
 
   /// `attempt` must be higher than that of every earlier claim of the client.
-  /// `may_wait_for_run`: the request has `once` and `queue`.
-  explicit Claim(std::uint64_t attempt, bool may_wait_for_run = false)
-      : attempt_(attempt), may_wait_for_run_(may_wait_for_run) {}
+  /// `defers_run`: the request has `once` and `queue`.
+  explicit Claim(std::uint64_t attempt, bool defers_run = false)
+      : attempt_(attempt), defers_run_(defers_run) {}
 
   State state() const { return state_; }
   /// Whether the application is still waiting for the lock.
@@ -120,7 +120,7 @@ class Claim {
   void forget_grant(State next);
 
   const std::uint64_t attempt_;
-  const bool may_wait_for_run_;
+  const bool defers_run_;
   State state_ = State::kLeasing;
   Downgrade downgrade_ = Downgrade::kNone;
   bool may_have_lost_grant_ = false;  ///< under an earlier lease
@@ -129,7 +129,6 @@ class Claim {
   std::shared_ptr<Lease> lease_;  // owners: this claim, and the code that renews the lease
   bool is_lease_reused_ = false;
   std::uint64_t sequence_ = 0;
-  bool defers_run_ = false;
   bool has_requested_ = false;
   int open_requests_ = 0;  ///< sent, and not known to have had no effect
   Token token_;

@@ -21,22 +21,17 @@ Instant safe_until(Instant sent_at, milliseconds ttl) {
   return sent_at + Duration(ttl) * percent / 100;
 }
 
-Lease::Lease(LeaseId id, milliseconds ttl, Instant sent_at, std::uint16_t level)
-    : id_(id), ttl_(ttl), level_(level), renewed_at_(sent_at), due_(sent_at + Duration(ttl) / 3) {}
+Lease::Lease(LeaseId id, milliseconds ttl, Instant sent_at)
+    : id_(id), ttl_(ttl), renewed_at_(sent_at), due_(sent_at + Duration(ttl) / 3) {}
 
 Duration Lease::safe_for(Instant now) const {
   return !is_over() && now < until() ? until() - now : Duration(0);
 }
 
-bool Lease::is_reusable(Instant now) const {
-  return level_ >= kJudgedClaimsLevel && safe_for(now) > Duration(ttl_) / 2;
-}
+bool Lease::is_reusable(Instant now) const { return safe_for(now) > Duration(ttl_) / 2; }
 
-/// Below kDeferredRunsLevel, renewals would keep a claim alive that a restore has revived.
 Instant Lease::idle_until(Instant since, bool is_spare) const {
-  const bool is_checked =
-      level_ >= kDeferredRunsLevel || HOLDFAST_SEEDED_BUG(client_keeps_an_unchecked_spare);
-  if (!is_spare || !is_checked || is_over()) return since + kIdleTime;
+  if (!is_spare || is_over()) return since + kIdleTime;
   const Instant end = since + std::min<milliseconds>(kSpareTtls * ttl_, kLongestSpareTime);
   return std::max(since + kIdleTime, std::min(end, until()));
 }
@@ -54,10 +49,7 @@ Duration Lease::attempt_limit() const {
   return std::max(std::min<Duration>(Duration(ttl_) * 2 / 3, kLongestRenewal), late_after());
 }
 
-Renewal Lease::renewal(Instant now) const {
-  const bool is_judged = level_ >= (claim_.is_finished ? kDeferredRunsLevel : kJudgedClaimsLevel);
-  return {now, is_judged ? claim_ : ClaimBelief(), has_instance_, confirmed_sequence_};
-}
+Renewal Lease::renewal(Instant now) const { return {now, claim_, has_instance_, confirmed_sequence_}; }
 
 /// Only a held lock needs quick retries, because a new leader restarts all TTLs.
 void Lease::attempt_failed(Instant now) {
@@ -82,36 +74,20 @@ std::optional<Renewed> Lease::answered(const Renewal& sent, const RenewalResult&
   }
   const bool is_newest = sent.sent_at >= renewed_at_;
   if (is_newest) {
-    level_ = result.level;
     renewed_at_ = HOLDFAST_SEEDED_BUG(client_counts_from_the_response) ? now : sent.sent_at;
     round_trip_ = now - sent.sent_at;
     ttl_ = result.ttl;
   }
   failures_ = 0;
   due_ = renewed_at_ + Duration(ttl_) / 3;
-  // An instance without a number was registered below level 12, where a restore cannot be recognized.
-  const std::uint64_t expected = std::max<std::uint64_t>(sent.sequence, result.sequence ? 1 : 0);
   return Renewed{is_current && is_newest ? result.claim : ClaimVerdict(),
                  sent.has_instance && result.instances == 0U,
-                 sent.has_instance && result.sequence.value_or(0) < expected};
-}
-
-void Lease::claims_rejected(Instant now) {
-  level_ = 0;
-  due_ = now;
+                 sent.has_instance && result.sequence < sent.sequence};
 }
 
 bool Lease::check_lapse(Instant now) {
   if (state_ == State::kGuarding && now >= until()) state_ = State::kLapsed;
   return is_over();
-}
-
-std::uint64_t Lease::next_sequence() { return level_ >= kJudgedClaimsLevel ? ++last_sequence_ : 0; }
-
-bool Lease::falls_back(std::uint64_t sequence, Errc error) {
-  if (sequence == 0 || (error != Errc::kNotEnabled && error != Errc::kInvalidArgument)) return false;
-  level_ = 0;
-  return true;
 }
 
 void Lease::believe(ClaimBelief claim) {

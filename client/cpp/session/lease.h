@@ -27,10 +27,9 @@ struct Renewal {
 /// What the response to a renewal reports about one lease.
 struct RenewalResult {
   milliseconds ttl{0};  ///< zero: the lease was not extended
-  std::uint16_t level = 0;
   ClaimVerdict claim = {};
-  std::optional<std::uint32_t> instances = {};
-  std::optional<std::uint64_t> sequence = {};
+  std::uint32_t instances = 0;
+  std::uint64_t sequence = 0;  ///< the highest that the cluster has applied
 };
 
 /// What a renewal means for the user of the lease.
@@ -53,7 +52,7 @@ class Lease {
   enum class State { kRenewing, kGuarding, kLapsed, kEnded, kRefuted };
 
   /// `sent_at`: when the first attempt of the grant was sent.
-  Lease(LeaseId id, milliseconds ttl, Instant sent_at, std::uint16_t level);
+  Lease(LeaseId id, milliseconds ttl, Instant sent_at);
 
   LeaseId id() const { return id_; }
   milliseconds ttl() const { return ttl_; }
@@ -62,7 +61,7 @@ class Lease {
   Instant until() const { return session::safe_until(renewed_at_, ttl_); }
   /// Returns: zero if the lease is not safe.
   Duration safe_for(Instant now) const;
-  /// Whether another acquisition may use the lease. Requires: its last claim was ordered and is released.
+  /// Whether another acquisition may use the lease. Requires: its last claim is released.
   bool is_reusable(Instant now) const;
   /// When to revoke a lease that has been idle `since` then. Ask again at that time and after each renewal.
   /// `is_spare`: the client has no newer idle lease with this TTL.
@@ -85,8 +84,6 @@ class Lease {
   void attempt_failed(Instant now);
   /// Returns: nullopt if the lease was not extended. Check is_over() then.
   std::optional<Renewed> answered(const Renewal& sent, const RenewalResult& result, Instant now);
-  /// A member has rejected the field `claims` of a renewal.
-  void claims_rejected(Instant now);
   /// Returns: is_over().
   bool check_lapse(Instant now);
   /// Another request has found that the lease has ended.
@@ -94,12 +91,8 @@ class Lease {
 
   // --- Requests under the lease
 
-  bool accepts_reasons() const { return level_ >= kJudgedClaimsLevel; }
-  bool accepts_deferred_runs() const { return level_ >= kDeferredRunsLevel; }
-  /// Returns: the number for a new request, or zero if the cluster does not order requests.
-  std::uint64_t next_sequence();
-  /// Returns: whether the error may concern only the sequence number. Later requests then have none.
-  bool falls_back(std::uint64_t sequence, Errc error);
+  /// Returns: the number for a new request.
+  std::uint64_t next_sequence() { return ++last_sequence_; }
   /// Sets what renewals state. With a token, the lease guards a lock.
   void believe(ClaimBelief claim);
   /// Makes a lapse final.
@@ -111,7 +104,6 @@ class Lease {
   LeaseId id_;
   milliseconds ttl_;
   State state_ = State::kRenewing;
-  std::uint16_t level_;
 
   Instant renewed_at_;  ///< when the newest acknowledged request was sent
   Instant due_;

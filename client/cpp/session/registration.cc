@@ -28,12 +28,6 @@ Registration::Request Registration::begin(Write write) {
   return {write, lease_->id(), lease_->next_sequence(), registered_at_, was_due};
 }
 
-bool Registration::falls_back(const Request& request, Errc error) {
-  if (request.lease != lease_id() || !lease_->falls_back(request.sequence, error)) return false;
-  require(request.was_due);
-  return true;
-}
-
 void Registration::succeeded(const Request& request, Revision revision) {
   if (request.write == Write::kRegistration) registered_at_ = std::max(revision, Revision(1));
   if (request.lease != lease_id() || state_ == State::kStopped) return;

@@ -56,8 +56,6 @@ class Registration {
   void require(Write write);
   /// Numbers a request. Pass kNone for the deregistration. Requires: there is a lease.
   Request begin(Write write);
-  /// Returns: whether to repeat the request without its sequence number.
-  bool falls_back(const Request& request, Errc error);
   /// `revision` is that of the response.
   void succeeded(const Request& request, Revision revision);
   void failed(const Request& request, Errc error);

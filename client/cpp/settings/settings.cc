@@ -30,7 +30,6 @@ struct HistoryVerdict {
   bool is_restored = false;
 };
 
-/// A member before 0.6.0 does not have the method, and then neither flag is set.
 kj::Promise<Result<HistoryVerdict>> compare_history(Engine& engine, client::HistoryPosition seen) {
   const auto ask = [seen](const Attempt& attempt) {
     auto request = attempt.link.cluster().compareHistoryRequest();
@@ -42,12 +41,8 @@ kj::Promise<Result<HistoryVerdict>> compare_history(Engine& engine, client::Hist
       return HistoryVerdict{ok.getLost(), ok.getRestored()};
     });
   };
-  return engine.caller()
-      .call<HistoryVerdict>({"compare the history", session::Repeat::kRead, engine.call_deadline()}, ask)
-      .then([](Result<HistoryVerdict> verdict) -> Result<HistoryVerdict> {
-        if (!verdict && verdict.error().code == Errc::kNotEnabled) return HistoryVerdict{};
-        return verdict;
-      });
+  return engine.caller().call<HistoryVerdict>(
+      {"compare the history", session::Repeat::kRead, engine.call_deadline()}, ask);
 }
 
 std::string listener_name(const SettingsState& state) {
@@ -87,7 +82,7 @@ class SettingsWatch final : public ConfigWatch {
     return ConfigWatch::subscribe(attempt).then(
         [this, &link = attempt.link](Result<schema::Handle::Client> handle) {
           if (!handle) return handle;
-          if (!watch_id().empty()) reporter_.emplace(engine(), watch_id());
+          reporter_.emplace(engine(), watch_id());
           report_verdict();
           confirming_ = confirm(link).eagerlyEvaluate([](kj::Exception&&) {});
           return handle;

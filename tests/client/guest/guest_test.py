@@ -6,7 +6,7 @@ import socket
 import subprocess
 import unittest
 
-from cluster import AT_NEWEST_LEVEL, PATIENCE, Cluster, eventually
+from cluster import PATIENCE, Cluster, eventually
 from with_users import WithUsers
 
 
@@ -16,7 +16,6 @@ class Guest(unittest.TestCase):
         cls.cluster = Cluster(members=1)
         cls.cluster.__enter__()
         cls.addClassCleanup(cls.cluster.close)
-        eventually(lambda: AT_NEWEST_LEVEL in cls.cluster.log("n1"), "the feature level has risen")
 
     def start(self, what, endpoint=None):
         return self.cluster.spawn_program("library_guest", what, endpoint or self.cluster.endpoints)

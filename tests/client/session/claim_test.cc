@@ -13,14 +13,12 @@ using State = Claim::State;
 Instant at(Duration time) { return Instant(time); }
 
 struct Requested {
-  explicit Requested(bool is_reused = false, std::uint16_t level = kJudgedClaimsLevel)
-      : lease(std::make_shared<Lease>(LeaseId(1), 3s, at(0s), level)) {
+  explicit Requested(bool is_reused = false) : lease(std::make_shared<Lease>(LeaseId(1), 3s, at(0s))) {
     claim.use(lease, is_reused);
     claim.request_sent();
   }
   void renew(Duration time, ClaimVerdict verdict) {
-    const auto renewed =
-        lease->answered(lease->renewal(at(time)), {3s, kJudgedClaimsLevel, verdict}, at(time));
+    const auto renewed = lease->answered(lease->renewal(at(time)), {3s, verdict}, at(time));
     claim.renewed(renewed.value(), at(time));
   }
 
@@ -61,20 +59,18 @@ TEST_CASE("a waiter learns of its grant from a renewal") {
   CHECK(waiter.claim.token() == Token(5));
 }
 
-TEST_CASE("a rejected sequence number is dropped, and a reused lease is dropped with it") {
+TEST_CASE("a rejection is final unless it may concern the previous user of a reused lease") {
   const bool is_reused = GENERATE(false, true);
+  const Errc error = GENERATE(Errc::kInvalidArgument, Errc::kNotEnabled, Errc::kPermissionDenied);
   Requested waiter(is_reused);
   waiter.claim.request_failed();
-  CHECK_FALSE(waiter.claim.rejected(Errc::kInvalidArgument));
-  CHECK(waiter.claim.state() == (is_reused ? State::kRestarting : State::kRequesting));
-  if (is_reused) return;
-  CHECK(waiter.claim.sequence() == 0);
-  CHECK(waiter.claim.rejected(Errc::kInvalidArgument));
+  const bool restarts = is_reused && error == Errc::kPermissionDenied;
+  CHECK(waiter.claim.rejected(error) == !restarts);
+  CHECK(waiter.claim.state() == (restarts ? State::kRestarting : State::kRequesting));
 }
 
 TEST_CASE("the cleanup depends on how the hold ended") {
-  const std::uint16_t level = GENERATE(std::uint16_t{0}, kJudgedClaimsLevel);
-  Requested holder(false, level);
+  Requested holder;
   holder.claim.granted(Token(5), at(0s));
   REQUIRE(holder.claim.accept(at(0s)));
   SECTION("a lost hold keeps its lock delay") {
@@ -85,9 +81,9 @@ TEST_CASE("the cleanup depends on how the hold ended") {
     holder.claim.begin_release();
     CHECK(holder.claim.withdraw().first == Cleanup::First::kRelease);
   }
-  SECTION("only an ordered lease is reused") {
+  SECTION("the lease of a released hold is reused") {
     holder.claim.begin_release();
-    CHECK(holder.claim.released(at(0s)) == (level != 0));
+    CHECK(holder.claim.released(at(0s)));
   }
 }
 

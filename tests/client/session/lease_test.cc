@@ -9,11 +9,9 @@ using namespace std::chrono_literals;
 using State = Lease::State;
 
 Instant at(Duration time) { return Instant(time); }
-Lease lease_of(milliseconds ttl, std::uint16_t level = kJudgedClaimsLevel) {
-  return {LeaseId(1), ttl, at(0s), level};
-}
-RenewalResult extended(milliseconds ttl, ClaimVerdict claim = {}) { return {ttl, kJudgedClaimsLevel, claim}; }
-const RenewalResult kClaimLost{0ms, kJudgedClaimsLevel, {ClaimStatus::kLost}};
+Lease lease_of(milliseconds ttl) { return {LeaseId(1), ttl, at(0s)}; }
+RenewalResult extended(milliseconds ttl) { return {ttl}; }
+const RenewalResult kClaimLost{0ms, {ClaimStatus::kLost}};
 
 TEST_CASE("a lease is safe for 90% of its TTL from the sending of the last acknowledged renewal") {
   const milliseconds ttl = GENERATE(100ms, 1000ms, 10'000ms);
@@ -95,7 +93,7 @@ TEST_CASE("a lost claim ends the lease only if the client still believes the sam
 }
 
 TEST_CASE("an instance is outdated if the cluster cannot show its newest request") {
-  const auto is_outdated = [](std::uint64_t confirmed, std::optional<std::uint64_t> reported) {
+  const auto is_outdated = [](std::uint64_t confirmed, std::uint64_t reported) {
     Lease lease = lease_of(1s);
     lease.instance_confirmed(confirmed);
     return lease.answered(lease.renewal(at(0s)), {.ttl = 1s, .sequence = reported}, at(0s))
@@ -104,23 +102,7 @@ TEST_CASE("an instance is outdated if the cluster cannot show its newest request
   };
   CHECK_FALSE(is_outdated(3, 3));
   CHECK(is_outdated(3, 2));
-  CHECK(is_outdated(3, std::nullopt));
-  CHECK(is_outdated(0, 0));
-  CHECK_FALSE(is_outdated(0, std::nullopt));
-}
-
-TEST_CASE("the fields of feature level 12 are used only while the cluster reports that level") {
-  Lease lease = lease_of(1s, 0);
-  lease.believe({7});
-  CHECK(lease.next_sequence() == 0);
-  CHECK(lease.renewal(at(0s)).claim == ClaimBelief());
-  CHECK_FALSE(lease.is_reusable(at(0s)));
-  REQUIRE(lease.answered(lease.renewal(at(300ms)), extended(1s), at(300ms)));
-  CHECK(lease.renewal(at(300ms)).claim.attempt == 7);
-  CHECK(lease.next_sequence() == 1);
-  CHECK_FALSE(lease.falls_back(1, Errc::kLockHeld));
-  CHECK(lease.falls_back(1, Errc::kInvalidArgument));
-  CHECK(lease.next_sequence() == 0);
+  CHECK_FALSE(is_outdated(3, 4));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ using Write = Registration::Write;
 
 Registration registered(bool registers_again = true) {
   Registration registration(registers_again);
-  registration.use(std::make_shared<Lease>(LeaseId(1), milliseconds(1000), Instant(), kJudgedClaimsLevel));
+  registration.use(std::make_shared<Lease>(LeaseId(1), milliseconds(1000), Instant()));
   registration.succeeded(registration.begin(Write::kRegistration), Revision(9));
   return registration;
 }

@@ -15,13 +15,12 @@ Instant at(Duration time) { return Instant(time); }
 
 /// A queueing request for a run, with attempt 7, that has been sent.
 struct RunRequest {
-  explicit RunRequest(std::uint16_t level = kDeferredRunsLevel, milliseconds ttl = 3s)
-      : lease(std::make_shared<Lease>(LeaseId(1), ttl, at(0s), level)) {
+  explicit RunRequest(milliseconds ttl = 3s) : lease(std::make_shared<Lease>(LeaseId(1), ttl, at(0s))) {
     claim.use(lease, false);
     claim.request_sent();
   }
-  void renew(Duration time, ClaimVerdict verdict = {}, std::uint16_t level = kDeferredRunsLevel) {
-    const auto renewed = lease->answered(lease->renewal(at(time)), {lease->ttl(), level, verdict}, at(time));
+  void renew(Duration time, ClaimVerdict verdict = {}) {
+    const auto renewed = lease->answered(lease->renewal(at(time)), {lease->ttl(), verdict}, at(time));
     claim.renewed(renewed.value(), at(time));
   }
   void grant_after_a_wait() {
@@ -51,7 +50,7 @@ const ClaimBelief kFinishedClaim{.attempt = 7, .is_finished = true};
 TEST_CASE("a spare is kept while it is safe, for 30 TTLs but at most five minutes") {
   const bool is_short = GENERATE(true, false);
   const Duration limit = is_short ? 90s : 300s;
-  RunRequest idle(kDeferredRunsLevel, is_short ? 3s : 60s);
+  RunRequest idle(is_short ? 3s : 60s);
   idle.hold_and_release();
   CHECK(idle.belief() == kFinishedClaim);
   CHECK(idle.spare_until() == idle.lease->until());
@@ -60,18 +59,10 @@ TEST_CASE("a spare is kept while it is safe, for 30 TTLs but at most five minute
   CHECK(idle.lease->idle_until(at(0s), false) == at(1s));
 }
 
-TEST_CASE_METHOD(RunRequest, "a spare is given up if its renewals could extend a revived claim") {
+TEST_CASE_METHOD(RunRequest, "a spare is given up if a restore has revived its claim") {
   hold_and_release();
-  SECTION("the level drops") {
-    renew(1s, {}, kJudgedClaimsLevel);
-    CHECK(belief() == ClaimBelief());
-  }
-  SECTION("a member rejects the claims") { lease->claims_rejected(at(1s)); }
-  SECTION("the claim has come back") {
-    CHECK_FALSE(
-        lease->answered(lease->renewal(at(1s)), {0ms, kDeferredRunsLevel, {ClaimStatus::kLost}}, at(1s)));
-    CHECK_FALSE(lease->is_reusable(at(1s)));
-  }
+  CHECK_FALSE(lease->answered(lease->renewal(at(1s)), {0ms, {ClaimStatus::kLost}}, at(1s)));
+  CHECK_FALSE(lease->is_reusable(at(1s)));
   CHECK(spare_until() == at(1s));
 }
 
@@ -80,32 +71,21 @@ TEST_CASE_METHOD(RunRequest, "the verdict on a finished claim does not end the n
   const Renewal crossing = lease->renewal(at(1s));
   Claim next(8);
   next.use(lease, true);
-  CHECK_FALSE(lease->answered(crossing, {0ms, kDeferredRunsLevel, {ClaimStatus::kLost}}, at(1s)));
+  CHECK_FALSE(lease->answered(crossing, {0ms, {ClaimStatus::kLost}}, at(1s)));
   CHECK_FALSE(lease->is_over());
   CHECK(belief() == ClaimBelief{8});
 }
 
-TEST_CASE("a rejected request leaves a reusable lease only after an ordered and definite lock_held") {
-  const std::uint16_t level = GENERATE(std::uint16_t{0}, kDeferredRunsLevel);
+TEST_CASE("a rejected request leaves a reusable lease only after a definite lock_held") {
   const Errc error = GENERATE(Errc::kLockHeld, Errc::kWaitTimedOut);
   const bool is_ambiguous = GENERATE(false, true);
-  RunRequest request(level);
+  RunRequest request;
   if (is_ambiguous) request.claim.request_sent();
   request.claim.request_failed();
   REQUIRE(request.claim.rejected(error));
-  const bool is_reusable = level != 0 && error == Errc::kLockHeld && !is_ambiguous;
+  const bool is_reusable = error == Errc::kLockHeld && !is_ambiguous;
   CHECK(request.claim.finish_rejected(error, at(0s)) == is_reusable);
   CHECK(request.belief().is_finished == is_reusable);
-}
-
-TEST_CASE_METHOD(RunRequest, "a request defers its run only while the cluster accepts that") {
-  CHECK_FALSE(RunRequest(kJudgedClaimsLevel).claim.defers_run());
-  CHECK(claim.defers_run());
-  claim.request_failed();
-  REQUIRE_FALSE(claim.rejected(Errc::kNotEnabled));
-  CHECK_FALSE(claim.defers_run());
-  claim.granted(Token(5), at(0s));
-  CHECK(claim.accept(at(0s)));
 }
 
 TEST_CASE_METHOD(RunRequest, "a grant is delivered after its run has started, if the lease is still safe") {

@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 4.4)
 project(program LANGUAGES CXX)
 
-find_package(holdfast 0.1 REQUIRED)
-add_executable(program main.cc first_release.cc)
+find_package(holdfast 0.8 REQUIRED)
+add_executable(program main.cc)
 target_link_libraries(program PRIVATE holdfast::client)
 
 # The examples use a header-only asio whose macros differ from the library's, and ignore no result of a call.

@@ -233,7 +233,7 @@ TEST_CASE_METHOD(testing::Fixture, "a test server rejects web pages") {
 TEST_CASE("a test server whose program rejects --dev names the version that it needs") {
   const auto server = testing::Server::start("/bin/false");
   REQUIRE_FALSE(server);
-  CHECK_THAT(server.error().message, Catch::Contains("holdfastd 0.6.0"));
+  CHECK_THAT(server.error().message, Catch::Contains("holdfastd 0.8.0"));
 }
 
 TEST_CASE_METHOD(testing::Fixture, "each test server has its own data, and stops when it is destroyed") {

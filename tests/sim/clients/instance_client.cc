@@ -79,7 +79,7 @@ void InstanceClient::send(const session::Registration::Request& request) {
   line_.call(sent, line_.now() + ttl_, [this, request](const Result<rpc::Answer>& answer) {
     if (answer) {
       registration_.succeeded(request, std::get<state::Done>(*answer).revision);
-    } else if (!registration_.falls_back(request, answer.error().code)) {
+    } else {
       registration_.failed(request, answer.error().code);
     }
     line_.after(milliseconds(answer ? 0 : 20), [this] {

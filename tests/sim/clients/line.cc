@@ -15,27 +15,12 @@ constexpr milliseconds kMemberTimeout{400};
 constexpr milliseconds kRetryPause{20};
 constexpr milliseconds kBurstInterval{100};
 
-/// A member rejects the JSON fields of later versions.
-bool has_unknown_fields(const rpc::Request& request, std::uint16_t member_level) {
-  const auto* const renewal = std::get_if<rpc::KeepAlive>(&request);
-  if (renewal == nullptr) return rpc::required_level(request) > member_level;
-  if (renewal->claims.empty()) return false;
-  return (renewal->claims.front().is_finished ? kDeferredRunsLevel : kJudgedClaimsLevel) > member_level;
-}
-
-void remove_newest_fields(rpc::Answer& answer) {
-  if (auto* const granted = std::get_if<state::LeaseGranted>(&answer)) granted->feature_level = 0;
-  if (auto* const kept = std::get_if<rpc::KeptAlive>(&answer))
-    *kept = {kept->ttls, kept->ended, kept->instances};
-}
-
 }  // namespace
 
-Line::Line(Stage& stage, Random random, int drift_permille, bool is_released_client)
+Line::Line(Stage& stage, Random random, int drift_permille)
     : stage_(stage),
       random_(random),
       clock_(stage.schedule, drift_permille),
-      is_released_client_(is_released_client),
       member_(random_.next() % 16),
       search_(Random(random_).fork()) {}
 
@@ -119,13 +104,10 @@ void Line::deliver(Member& member, const rpc::Request& request, Duration timeout
   }
   const auto respond = [this, done](Result<rpc::Answer> answer, Source source = Source::kMember) {
     if (faults.drops_responses || random_.chance(faults.loss_percent)) return;
-    if (answer && is_released_client_) remove_newest_fields(*answer);
     stage_.schedule.after(draw_delay(), [done, answer = std::move(answer), source] { done(answer, source); });
   };
   if (!member.serves())
     return respond(fail(Errc::kUnknown, "the proxy cannot reach the member"), Source::kLine);
-  if (has_unknown_fields(request, member.options().feature_level))
-    return respond(fail(Errc::kInvalidArgument, "unknown field"));
   member.run([this, &member, request, timeout, respond, floor = stage_.acknowledged] {
     rpc::CallOptions options;
     options.timeout = timeout;

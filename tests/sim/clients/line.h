@@ -44,13 +44,11 @@ class Line {
   using Done = std::function<void(Result<rpc::Answer>)>;
   static constexpr milliseconds kLatestCopy{2000};
 
-  /// A released client sends no field of feature level 12, and ignores those in responses.
-  Line(Stage& stage, Random random, int drift_permille, bool is_released_client);
+  Line(Stage& stage, Random random, int drift_permille);
 
   LineFaults faults;
 
   Stage& stage() const { return stage_; }
-  bool is_released_client() const { return is_released_client_; }
   /// By the client's clock.
   Instant now() const { return clock_.now(); }
   void at(Instant when, Callback<void()> what) const {
@@ -86,7 +84,6 @@ class Line {
   Stage& stage_;
   Random random_;
   Clock clock_;
-  const bool is_released_client_;
   std::size_t member_;
   bool is_suspect_ = false;
   session::Search search_;

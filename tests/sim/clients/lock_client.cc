@@ -60,7 +60,7 @@ void LockClient::draw_request() {
     run_due_ = now - now.time_since_epoch() % ttl_;
     request_.terms.once = std::to_string(now.time_since_epoch() / ttl_);
   }
-  if (!line_.is_released_client() && random_.chance(10)) request_.terms.at_most = ttl_ / 2;
+  if (random_.chance(10)) request_.terms.at_most = ttl_ / 2;
 }
 
 void LockClient::begin() {
@@ -138,14 +138,10 @@ void LockClient::request() {
 }
 
 void LockClient::answered(const Result<rpc::Answer>& answer) {
-  const auto again = in_this_step([this] { request(); });
-  if (!Line::is_definite(answer)) return line_.after(kRequestPause, again);
+  if (!Line::is_definite(answer)) return line_.after(kRequestPause, in_this_step([this] { request(); }));
   if (!answer) {
     const Errc error = answer.error().code;
     claim_->request_failed();
-    // A new cluster rejects locks/enqueue until it has raised its feature level.
-    if (error == Errc::kNotEnabled && claim_->sequence() == 0 && terms().at_most == milliseconds(0))
-      return line_.after(kRequestPause, again);
     if (!claim_->rejected(error)) return advance();
     return claim_->finish_rejected(error, line_.now()) ? keep_idle() : end();
   }
@@ -157,12 +153,10 @@ void LockClient::answered(const Result<rpc::Answer>& answer) {
   await_watch();
 }
 
-/// Only a claim that renewals report on can do without its watch, and a restore can end those reports.
+/// While the line buffers streams, only renewals report the grant.
 void LockClient::await_watch() {
-  line_.after(kWatchDelay, in_this_step([this] {
-                const bool is_judged = claim_->lease()->renewal(line_.now()).claim.attempt != 0;
-                line_.faults.buffers_streams&& is_judged ? await_watch() : request();
-              }));
+  line_.after(kWatchDelay,
+              in_this_step([this] { line_.faults.buffers_streams ? await_watch() : request(); }));
 }
 
 void LockClient::start_run() {

@@ -12,7 +12,7 @@ void Renewer::grant(milliseconds ttl, std::function<void(Lease)> done) {
   line_.call(state::GrantLease{ttl}, start, [this, ttl, start, done](Result<rpc::Answer> answer) {
     if (!answer) return line_.after(milliseconds(20), [this, ttl, done] { grant(ttl, done); });
     const auto& granted = std::get<state::LeaseGranted>(*answer);
-    done(std::make_shared<session::Lease>(granted.lease, granted.ttl, start, granted.feature_level));
+    done(std::make_shared<session::Lease>(granted.lease, granted.ttl, start));
   });
 }
 
@@ -73,20 +73,18 @@ void Renewer::renew(const Lease& lease) {
   const milliseconds timeout = session::member_timeout(lease->late_after(), 2 * line_.faults.one_way);
   line_.attempt(request, timeout, lease->attempt_limit(),
                 [this, lease, sent, is_timely, failed](Result<rpc::Answer> answer) {
-                  if (!answer && answer.error().code != Errc::kInvalidArgument) return failed();
+                  if (!answer) return failed();
                   if (!std::exchange(*is_timely, false)) line_.stage().verdict.count(Figure::kLateRenewal);
                   if (!kept_.contains(lease->id())) return;
-                  answer ? answered(*lease, sent, std::get<rpc::KeptAlive>(*answer))
-                         : lease->claims_rejected(line_.now());
+                  answered(*lease, sent, std::get<rpc::KeptAlive>(*answer));
                   arm(lease->id());
                 });
 }
 
 void Renewer::answered(session::Lease& lease, const session::Renewal& sent, const rpc::KeptAlive& kept) {
-  session::RenewalResult result{kept.ttls.front(), kept.feature_level};
-  if (!kept.claims.empty()) result.claim = kept.claims.front();
-  if (!kept.instances.empty()) result.instances = kept.instances.front();
-  if (!kept.sequences.empty()) result.sequence = kept.sequences.front();
+  const session::RenewalResult result{kept.ttls.at(0),
+                                      kept.claims.empty() ? ClaimVerdict() : kept.claims.front(),
+                                      kept.instances.at(0), kept.sequences.at(0)};
   const auto renewed = lease.answered(sent, result, line_.now());
   const auto on_renewed = kept_.at(lease.id()).user.on_renewed;  // a copy, because it may drop the lease
   if (renewed && on_renewed) on_renewed(*renewed);

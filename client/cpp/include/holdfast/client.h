@@ -30,6 +30,9 @@ namespace holdfast::client {
 /// member when the one it talks to fails. Every call blocks the caller for at most its timeout. Thread: any,
 /// several at once; but not from the client's own callbacks unless an executor is set. After fork() it stays
 /// the parent's, unless its first call is yet to come: in the child each call fails with kInvalidArgument.
+///
+/// Calls fail with kNotEnabled if the member runs a version before 0.8.0. status(), health(), backup(),
+/// log_in(), log_out(), members() and the changes of membership also work with older members.
 class Client {
  public:
   /// Reaches nobody yet. Errors of the options show in the first call.
@@ -63,7 +66,7 @@ class Client {
   Result<TransactionResult> transact(const Transaction& transaction);
   /// Checks permissions, limits, rules, quotas and disk space, but no comparisons or leases, and writes
   /// nothing. For a change in several transactions, pass the `growth` of the previous result as `earlier`.
-  /// Errors: those of transact(); kNotEnabled if the member or the leader runs 0.6.0 or older.
+  /// Errors: those of transact().
   Result<DryRunResult> dry_run(const Transaction& transaction, const DryRunResult::Growth& earlier = {});
   /// Past changes, the newest first, each with what it replaced, back to where the history begins.
   Result<std::vector<WatchEvent>> history(std::string_view key, HistoryOptions options = {});
@@ -72,7 +75,7 @@ class Client {
   Result<std::uint64_t> revision_at(std::chrono::system_clock::time_point time);
   /// Removes the history before `revision`; zero: all of it. Watches from earlier revisions end with
   /// kCompacted. Returns: the first revision that is left, which may be higher already.
-  /// Errors: kInvalidArgument (there is no such revision yet), kNotEnabled.
+  /// Errors: kInvalidArgument (there is no such revision yet).
   Result<std::uint64_t> compact(std::uint64_t revision = 0);
 
   // Leases that the caller keeps alive himself.
@@ -82,7 +85,7 @@ class Client {
   Result<std::vector<milliseconds>> keep_alive(const std::vector<LeaseId>& leases);
   Result<void> revoke_lease(LeaseId lease);
   /// Revokes the leases that are still empty, in batches of 1,000. An error does not undo earlier batches.
-  /// Returns: the number of revoked leases. Errors: kNotEnabled below feature level 12.
+  /// Returns: the number of revoked leases.
   Result<std::uint64_t> revoke_leases(const std::vector<LeaseId>& leases, RevokeOptions options = {});
   Result<LeaseInfo> show_lease(LeaseId lease);
   Result<std::vector<LeaseInfo>> list_leases();
@@ -90,15 +93,15 @@ class Client {
   // Registry.
   Result<Registration> register_instance(std::string service, Instance instance,
                                          RegisterOptions options = {});
-  /// For what cannot renew a lease: it stays until it is deregistered. Errors: kNotEnabled.
+  /// For what cannot renew a lease: it stays until it is deregistered.
   Result<void> register_without_lease(std::string service, Instance instance);
-  /// Sets an instance's health without its lease. Errors: kServiceNotFound, kInstanceNotFound, kNotEnabled.
+  /// Sets an instance's health without its lease. Errors: kServiceNotFound, kInstanceNotFound.
   Result<void> mark(std::string_view service, std::string_view id, Health health, std::string note = {});
   /// Whoever registered it: its owner is told (RegisterOptions::on_lost), and does not register it again.
   Result<void> deregister(std::string_view service, std::string_view id);
   /// Takes an instance out of rotation, or puts it back. Needs no lease. It stays out when its owner
   /// registers again, until it was away for a week. Errors: kServiceNotFound, kInstanceNotFound if it was not
-  /// registered in the last week; kNotEnabled.
+  /// registered in the last week.
   Result<void> set_maintenance(std::string_view service, std::string_view id, bool maintenance,
                                std::string_view reason = {});
   Result<std::vector<ServiceInfo>> services();
@@ -115,10 +118,10 @@ class Client {
   Result<void> with_lock(std::string name, LockWork work, LockOptions options = {});
   /// Runs `job` with the lock, unless `run` was claimed before. Ignores `options.once` and `options.queue`.
   Result<RunOutcome> run_once(std::string name, std::string run, OnceJob job, LockOptions options = {});
-  /// The recorded runs of the locks with this prefix. Errors: kNotEnabled (a member older than 0.6.0).
+  /// The recorded runs of the locks with this prefix.
   Result<std::vector<RunInfo>> runs(std::string prefix = {});
   /// Removes the records of runs in batches, so that the runs can be granted again. An error does not undo
-  /// earlier batches. Returns: the number of removed records. Errors: kNotEnabled below feature level 12.
+  /// earlier batches. Returns: the number of removed records.
   Result<std::uint64_t> forget_runs(std::string prefix, milliseconds older_than = {});
   /// Ends a lock() that waits in the queue, from another thread: it returns kCancelled.
   void cancel_waiting_locks();
@@ -126,7 +129,7 @@ class Client {
   /// As locks(), with more. An empty name: all.
   Result<LockReport> inspect_locks(std::string_view name, InspectOptions options = {});
   Result<LockWatch> watch_locks(std::string_view name, InspectOptions options = {});
-  /// The locks of Consul's API, in order of session. Errors: kNotEnabled (a member older than 0.5.0).
+  /// The locks of Consul's API, in order of session.
   Result<std::vector<HeldKey>> held_keys(HeldKeyOptions options = {});
   /// Whether that token holds the lock. True only for its moment: Fence, or a transaction, protects a write.
   Result<bool> check_lock(std::string_view name, std::uint64_t token);
@@ -162,16 +165,15 @@ class Client {
   Result<std::string> issue_token(std::string user, milliseconds ttl);
   Result<IssuedToken> issue_token_with_id(std::string user, milliseconds ttl);
   Result<std::vector<TokenInfo>> list_tokens(std::string user);
-  Result<void> revoke_token(std::string user, std::string id);  ///< Errors: kNotGranted, kNotEnabled.
+  Result<void> revoke_token(std::string user, std::string id);  ///< Errors: kNotGranted.
   /// Like revoke_token(), but also accepts a token that has already ended, and ends its watches. An unknown
-  /// ID is not an error. Errors: kNotEnabled below feature level 12.
+  /// ID is not an error.
   Result<void> revoke_ended_token(std::string user, std::string id);
-  /// Needs no login. Revokes all of the user's tokens and logins. Errors: kWrongPassword, kNotEnabled.
+  /// Needs no login. Revokes all of the user's tokens and logins. Errors: kWrongPassword.
   Result<void> change_password(std::string user, std::string current_password, std::string new_password);
-  /// Creates an issuer of JWTs, or replaces its settings and keys. Errors: kNotEnabled below feature
-  /// level 14.
+  /// Creates an issuer of JWTs, or replaces its settings and keys.
   Result<void> set_issuer(IssuerSettings issuer);
-  /// Removes the issuer and its subjects, or only the key `key_id`. Errors: kNotGranted, kNotEnabled.
+  /// Removes the issuer and its subjects, or only the key `key_id`. Errors: kNotGranted.
   Result<void> remove_issuer(std::string name, std::string key_id = {});
   Result<std::vector<IssuerInfo>> issuers();
 
@@ -183,8 +185,8 @@ class Client {
   /// Who takes part, as the leader knows it.
   Result<Membership> members();
   /// Adds a member, whose process is started with --join. It begins as a learner and becomes a voter once it
-  /// has caught up. The call waits for that until the call timeout, and returns the member's part. Below
-  /// feature level 11, a member that is still a learner then needs promote_member().
+  /// has caught up. The call waits for that until the call timeout, and returns the member's part. A member
+  /// that is still a learner then needs promote_member(), unless members() reports it with `is_to_vote`.
   /// Errors: kMemberExists, kChangeInProgress, kInvalidArgument.
   Result<MemberChange> add_member(std::string_view name, std::string_view peer_address,
                                   AddMemberOptions options = {});
@@ -212,25 +214,24 @@ class Client {
   /// The largest key prefixes, services and locks, and the leases by user. Needs no quorum.
   Result<Usage> usage(UsageOptions options = {});
   /// The load by user and address on all members. Needs no quorum. A caller that may not read the cluster
-  /// sees only its own user. Errors: kNotEnabled (a member older than 0.6.0).
+  /// sees only its own user.
   Result<ClientReport> clients(ClientsOptions options = {});
-  /// One page of the watchers on all members. Needs no quorum. Errors: kNotEnabled (a member older than
-  /// 0.8.0).
+  /// One page of the watchers on all members. Needs no quorum.
   Result<WatcherPage> watchers(WatchersOptions options);
-  /// Creates or replaces a memory quota. Errors: kInvalidArgument; kNotEnabled below feature level 12.
+  /// Creates or replaces a memory quota. Errors: kInvalidArgument.
   Result<void> set_quota(Quota quota);
-  Result<void> remove_quota(std::string name);  ///< Errors: kKeyNotFound, kNotEnabled.
-  Result<std::vector<Quota>> quotas();          ///< Errors: kNotEnabled (a member older than 0.6.0).
+  Result<void> remove_quota(std::string name);  ///< Errors: kKeyNotFound.
+  Result<std::vector<Quota>> quotas();
   /// Creates or replaces the rule of a range of keys. Existing values are not checked.
-  /// Errors: kInvalidArgument, kLimitExceeded; kNotEnabled below feature level 12.
+  /// Errors: kInvalidArgument, kLimitExceeded.
   Result<void> set_rule(Rule rule);
-  /// Removes the rule that has exactly this range. Errors: kKeyNotFound, kNotEnabled.
+  /// Removes the rule that has exactly this range. Errors: kKeyNotFound.
   Result<void> remove_rule(std::string begin, std::string end);
-  /// The rules that apply to a key with this prefix. Errors: kNotEnabled (a member older than 0.6.0).
+  /// The rules that apply to a key with this prefix.
   Result<std::vector<Rule>> rules(std::string prefix = {});
-  /// The cluster's feature level, as the connected member has applied it. Zero: a member older than 0.4.0.
+  /// The cluster's feature level, as the connected member has applied it.
   Result<std::uint16_t> feature_level();
-  /// One page of the timeline, newest first. Errors: kNotEnabled (a member older than 0.5.0).
+  /// One page of the timeline, newest first.
   Result<TimelinePage> events(TimelineOptions options = {});
   /// This process's address as the cluster sees it: "host:port".
   Result<std::string> who_am_i();

@@ -28,7 +28,7 @@ enum class Errc {
   kNotCaughtUp,       ///< a learner's log is too far behind for it to become a voter
   kChangeInProgress,  ///< another membership change is open, or leadership is being handed over
   kWouldLoseQuorum,
-  kNotEnabled,    ///< some member runs a version that is too old for it
+  kNotEnabled,    ///< a member's version or the cluster's feature level is too old for the request
   kSessionEnded,  ///< the client's session lease ended: what depended on it is gone
   kUnavailable,   ///< no member could be reached, or no leader, in time; the call had no effect
   kOverloaded,

@@ -104,7 +104,7 @@ struct TimelineOptions {
   std::string cursor = {};    ///< the `next` of the previous page, which was read with the same filter
   std::uint32_t limit = 0;    ///< the maximum number of events in the page; 0 lets the member choose
   bool serializable = false;  ///< reads the member's own state, which needs no quorum and may be stale
-  /// Lets one event stand for many changes of a key or a folder. Members before 0.7.0 ignore this option.
+  /// Lets one event stand for many changes of a key or a folder.
   bool fold = false;
 };
 

@@ -52,13 +52,12 @@ struct LockOptions {
   /// Names a run, such as a day's: one claim in 30 days is granted under that name, the others get kLockHeld.
   std::string once = {};
   /// The minimum hold time: the lock stays taken for this long after the grant, even if it is released or its
-  /// lease expires earlier. Zero: none. Not for campaign(). Errors: kNotEnabled below feature level 10.
+  /// lease expires earlier. Zero: none. Not for campaign().
   milliseconds at_least{0};
   /// How long the cluster remembers the run `once`, from 1 s to 30 days. Zero: 30 days.
-  /// Errors: kNotEnabled below feature level 12.
   milliseconds keep{0};
   /// The maximum hold time: the lock is lost this long after the grant, and is free when it is released or
-  /// its lease has expired. Zero: none. Not for campaign(). Errors: kNotEnabled below feature level 13.
+  /// its lease has expired. Zero: none. Not for campaign().
   milliseconds at_most{0};
   /// Nests the request in this lock of the same client, and in the locks that were its `inside`. A blocking
   /// request is also nested in its thread's locks. The guard must exist until the request has started.

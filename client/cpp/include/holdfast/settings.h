@@ -28,7 +28,7 @@ struct HistoryPosition {
 };
 
 /// From 1 to 32 prefixes, of which a later one overrides an earlier one: `Layers{{"common/", "pay/"}}`.
-/// No prefix may contain another. Layers need version 0.8.0 on all members.
+/// No prefix may contain another.
 struct Layers {
   std::vector<std::string> prefixes;
 };
@@ -143,7 +143,7 @@ class [[nodiscard]] Settings {
   std::optional<Error> error() const;
 
   /// The check that follow() makes after an empty read, for a program that reads keys itself. Returns: true
-  /// if the cluster's history lacks `seen` and did not begin with a restore. False before version 0.6.0.
+  /// if the cluster's history lacks `seen` and did not begin with a restore.
   static Result<bool> is_history_lost(Client& client, HistoryPosition seen);
 
   // Each of these reads the current snapshot.

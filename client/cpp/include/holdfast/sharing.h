@@ -61,7 +61,7 @@ struct ClientReport {
   std::vector<ClientUse> addresses;  ///< each pair of user and address; highest load first
   std::vector<PrefixUse> prefixes;   ///< busiest first
   std::vector<TokenUse> tokens;      ///< ended tokens first, and then in order of expiry
-  std::vector<std::string> missing;  ///< the members that did not respond or are too old
+  std::vector<std::string> missing;  ///< the members that did not respond
 };
 
 struct RevokeOptions {

@@ -8,7 +8,7 @@
 /// Support for testing programs that use Holdfast.
 namespace holdfast::client::testing {
 
-/// A real one-member cluster, run by `holdfastd --dev` of version 0.6.0 or later. The destructor stops the
+/// A real one-member cluster, run by `holdfastd --dev` of version 0.8.0 or later. The destructor stops the
 /// member, which removes its temporary data. The member also stops if the test process crashes.
 class [[nodiscard]] Server {
  public:

@@ -104,7 +104,6 @@ struct LeaseInfo {
   milliseconds ttl{0};
   milliseconds remaining{0};
   std::vector<std::string> attached;
-  // A cluster before version 0.6.0 does not report the following fields.
   std::string owner = {};    ///< the user who granted the lease, or "(removed users)"; empty: no user did
   bool is_empty = false;     ///< it has no keys, instances or lock claims, and is not a write session
   bool is_unlocked = false;  ///< an operator has stopped its renewals

@@ -38,7 +38,7 @@ struct Credentials {
 
 struct IssuedToken {
   std::string token;
-  std::string id;  ///< not secret; empty if the member is older than version 0.4
+  std::string id;  ///< not secret
 };
 struct TokenInfo {
   std::string id;

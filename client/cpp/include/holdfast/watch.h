@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "holdfast/bindings.h"
 #include "holdfast/result.h"
 #include "holdfast/types.h"
 

@@ -47,7 +47,7 @@ struct WatcherPage {
   std::uint64_t behind = 0;  ///< lack WatchersOptions::revision, or still reject an earlier revision
   std::uint64_t rejecting = 0;
   std::uint64_t hidden = 0;          ///< belong to other users, and the caller may not read the cluster
-  std::vector<std::string> missing;  ///< the members that did not respond, or are older than 0.8.0
+  std::vector<std::string> missing;  ///< the members that did not respond
   std::string next;                  ///< empty on the last page
 };
 
