@@ -66,8 +66,8 @@ func AtLeast(hold time.Duration) LockOption {
 }
 
 // AtMost limits the hold time, so that stuck work cannot keep the lock forever. This long after the grant, the
-// lock is lost, and becomes free with Release or when the lease expires. 0 sets no limit. AtMost needs feature
-// level 13, and does not apply to elections.
+// lock is lost, and becomes free with Release or when the lease expires. 0 sets no limit. AtMost does not
+// apply to elections.
 func AtMost(hold time.Duration) LockOption {
 	return func(c *claim) {
 		c.atMost = hold
@@ -91,7 +91,7 @@ func Once(run string) LockOption {
 }
 
 // Keep sets how long the cluster remembers the run of Once or RunOnce, from 1 s to the default of 30 days.
-// After that time, the run can be granted again. Keep needs feature level 12.
+// After that time, the run can be granted again.
 func Keep(retention time.Duration) LockOption {
 	return func(c *claim) {
 		if c.fields["keepMs"] = milliseconds(retention); retention < time.Second {
@@ -210,7 +210,7 @@ func (c *Client) acquire(parent context.Context, cl *claim, options []LockOption
 func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, error) {
 	waiting, cancel := cl.limit(ctx, c.timeout)
 	defer cancel()
-	mayReuse := !c.claims.usesFallback() // Before streams/acquire, only the lease grant fails in an outage.
+	mayReuse := true
 	for ; ; cl.outlastsOutages = cl.queue {
 		var err error
 		var lease *lease
@@ -246,8 +246,7 @@ func (c *Client) claimWithin(ctx, parent context.Context, cl *claim) (*Lock, err
 			return nil, reject(ErrUnavailable, "lock %q was not granted in time: %s", cl.name,
 				failureOf(err).Message)
 		case isSpare && hasCode(err, ErrLeaseNotFound):
-		case isSpare && (hasCode(err, ErrPermissionDenied) || mayRejectSequence(err)):
-			// A rotated token can belong to another user, and a restore can lower the feature level.
+		case isSpare && hasCode(err, ErrPermissionDenied): // A rotated token can belong to another user.
 			mayReuse = false
 		case !hasCode(err, ErrLeaseNotFound) && !(cl.outlastsOutages && hasCode(err, ErrUnavailable)):
 			return nil, err

@@ -3,7 +3,6 @@ package holdfast
 import (
 	"context"
 	"errors"
-	"net/http"
 	"time"
 )
 
@@ -38,15 +37,12 @@ func (a *acquisition) id() claimID {
 func (a *acquisition) body() object {
 	cl, f, id := a.claim, a.claim.fields, a.id()
 	f["lock"], f["lease"], f["attempt"], f["queue"] = id.Lock, id.Lease, id.Attempt, cl.queue
-	for _, name := range []string{"sequence", "deferRun", "inside", "around"} {
-		delete(f, name) // The fields are shared with earlier requests.
-	}
-	if a.sequence != 0 {
-		f["sequence"] = a.sequence
-		f.setIf(a.defersRun, "deferRun", true)
-		f.setIf(len(a.inside) > 0, "inside", a.inside)
-		f.setIf(len(a.around) > 0, "around", a.around)
-	}
+	f["sequence"] = a.sequence
+	delete(f, "inside") // The fields are shared with earlier requests.
+	delete(f, "around")
+	f.setIf(a.defersRun, "deferRun", true)
+	f.setIf(len(a.inside) > 0, "inside", a.inside)
+	f.setIf(len(a.around) > 0, "around", a.around)
 	f.setIf(cl.mode != "", "mode", cl.mode)
 	f.setIf(len(cl.also) > 0, "also", cl.also)
 	f.setIf(cl.queue && cl.bounded, "waitMs", milliseconds(time.Until(cl.deadline)))
@@ -57,11 +53,7 @@ func (a *acquisition) body() object {
 // changes the phase or ends the lease. ErrLeaseNotFound means that the request needs a new lease.
 func (a *acquisition) run(ctx context.Context, lock *Lock) error {
 	a.attempt, a.sequence = a.lease.startClaim(a.client.claims.group)
-	if a.claim.atMost > 0 && !a.lease.hasLevel(atMostLevel) {
-		return reject(ErrNotEnabled, "a maximum hold time needs feature level %d; upgrade the cluster, or remove AtMost",
-			atMostLevel)
-	}
-	a.defersRun = a.claim.isRun() && a.claim.queue && a.sequence != 0 && a.lease.hasLevel(deferRunLevel)
+	a.defersRun = a.claim.isRun() && a.claim.queue
 	for {
 		var err error
 		var grant claimResult
@@ -103,8 +95,8 @@ func (a *acquisition) abandon(waiting context.Context, err error) {
 	}
 	c.cleanUp(c.deadline(), func(ctx context.Context) {
 		// Revoking the lease alone would start the lock delay and keep the minimum hold time.
-		body := object{"lock": cl.name, "lease": lease.id, "attempt": a.attempt}
-		_ = c.retryInOrder(ctx, lease, a.sequence, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
+		body := object{"lock": cl.name, "lease": lease.id, "attempt": a.attempt, "sequence": a.sequence}
+		_ = c.retry(ctx, &request{method: "locks/cancel", body: body, timeout: lease.ttl})
 		a.unpin()
 		c.revoke(ctx, lease)
 	})
@@ -113,16 +105,12 @@ func (a *acquisition) abandon(waiting context.Context, err error) {
 // request waits for the grant.
 func (a *acquisition) request(ctx context.Context) (claimResult, error) {
 	grant, err := a.obtainGrant(ctx)
-	switch {
-	case err == nil:
+	if err == nil {
 		a.undecided = true
 		if a.lease.recordResponse(grant.Token); grant.RunStarted {
 			a.mayHaveStarted = true
 			a.lease.recordRun(uint64(grant.Token))
 		}
-	case a.sequence == 1 && mayRejectSequence(err) && a.claim.atMost == 0: // A reused lease is replaced instead.
-		a.sequence, a.defersRun, err = 0, false, nil
-		a.lease.stopOrdering()
 	}
 	return grant, err
 }
@@ -170,30 +158,22 @@ func (a *acquisition) obtainGrant(ctx context.Context) (claimResult, error) {
 	}
 	table := a.client.claims
 	w := table.register(a.id())
-	if w == nil {
-		return a.waitOnStream(ctx)
-	}
 	defer table.unregister(w)
 	for {
 		result, f := a.send(ctx, "locks/enqueue")
-		if f != nil && a.sequence == 0 &&
-			(f.Code == ErrNotEnabled || f.Code == ErrInvalidArgument && f.status == http.StatusNotFound) {
-			table.fallBack()
-			return a.waitOnStream(ctx)
-		}
 		if f != nil || result.Token != 0 {
 			return result, a.explain(ctx, f)
 		}
 		a.markQueued()
-		token, f := table.await(ctx, w, result)
-		if f == nil || f.class == refused {
+		token, f, err := table.await(ctx, w, result)
+		if err == nil && (f == nil || f.class == refused) {
 			return claimResult{Token: token}, a.explain(ctx, f)
 		}
 		switch a.undecided = true; {
 		case ctx.Err() != nil:
 			return claimResult{}, waitEnded(ctx, "waiting in the queue")
-		case f == errNoClaimsWatch:
-			return a.waitOnStream(ctx)
+		case err != nil:
+			return claimResult{}, err
 		}
 	}
 }
@@ -260,23 +240,4 @@ func (a *acquisition) send(parent context.Context, method string) (claimResult, 
 		return claimResult{}, fail(refused, "%s did not succeed within %v: %s", method, c.timeout, last.Message)
 	}
 	return claimResult{}, fail(temporary, "%s: %s", method, last.Message)
-}
-
-// waitOnStream uses a connection for the whole wait. It works below feature level 11.
-func (a *acquisition) waitOnStream(ctx context.Context) (grant claimResult, err error) {
-	s := &stream{method: "streams/acquire", body: a.body, established: a.queued}
-	s.handle = func(e *event) error {
-		switch e.name {
-		case "queued":
-			a.markQueued()
-		case "granted":
-			grant = claimResult{Token: e.Token, OuterLease: e.OuterLease, RunStarted: e.RunStarted}
-			return errFinished
-		}
-		return nil
-	}
-	if err = a.client.runStream(ctx, s); s.ambiguous {
-		a.markAmbiguous()
-	}
-	return grant, err
 }

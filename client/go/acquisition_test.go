@@ -55,20 +55,6 @@ func TestAGrantUnderAnUnsafeLeaseNeedsAConfirmation(t *testing.T) {
 	wantEqual(t, m.granted(result).Token(), 7)
 }
 
-func TestALockRequestDropsARejectedSequence(t *testing.T) {
-	for _, code := range []holdfast.Code{holdfast.ErrNotEnabled, holdfast.ErrInvalidArgument} {
-		m := startFakeMember(t)
-		first, result := m.acquire()
-		wantEqual(t, first.Acquire.Sequence, 1)
-		first.reject(code)
-		second := m.expect("locks/enqueue")
-		first.Acquire.Sequence = 0
-		wantEqual(t, second.Acquire, first.Acquire)
-		second.reject(holdfast.ErrInvalidArgument)
-		wantError(t, receive(t, result).(error), holdfast.ErrInvalidArgument)
-	}
-}
-
 func TestAnUnconfirmedReleaseIsRepeatedBeyondTheTimeoutAndBeforeTheRevocation(t *testing.T) {
 	t.Parallel()
 	const timeout = time.Second
@@ -87,7 +73,6 @@ func TestAnUnconfirmedReleaseIsRepeatedBeyondTheTimeoutAndBeforeTheRevocation(t 
 func TestADeferredRunThatCannotStartIsGivenBackAfterOneTTL(t *testing.T) {
 	const ttl = time.Minute
 	m := startFakeMember(t, "locks/startRun", keepAlive)
-	m.level.Store(13)
 	enqueue, result := m.acquire(holdfast.Once("run"), holdfast.WithTTL(ttl))
 	enqueue.respond(7, 7)
 	m.next("locks/startRun")
@@ -99,7 +84,6 @@ func TestADeferredRunThatCannotStartIsGivenBackAfterOneTTL(t *testing.T) {
 
 func TestAnImmediateGrantStartsItsRun(t *testing.T) {
 	m := startFakeMember(t)
-	m.level.Store(13)
 	enqueue, result := m.acquire(holdfast.Once("run"))
 	enqueue.output <- `{"token": 7, "runStarted": true}`
 	m.granted(result)

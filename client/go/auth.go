@@ -251,7 +251,7 @@ func (a *authenticator) logIn(ctx context.Context, l, previous *login) {
 	case l.err == nil:
 		a.isPasswordWrong.Store(false)
 		a.noteLogin(l.token, time.Duration(result.RefreshAfterMs)*time.Millisecond)
-	case hasCode(l.err, "auth_off", ErrNotEnabled):
+	case hasCode(l.err, "auth_off"):
 		l.err, l.expires = nil, time.Now().Add(time.Minute)
 	case hasCode(l.err, ErrWrongPassword) && !a.isPasswordWrong.Swap(true):
 		a.logRejection(fmt.Sprintf("of user %q", a.user), failureOf(l.err))

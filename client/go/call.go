@@ -23,7 +23,6 @@ type request struct {
 	result     any // receives the response, unless nil
 	effect     effect
 	anonymous  bool            // sent without a token
-	namesLease bool            // ErrLeaseNotFound can refer to a lease other than the session
 	timeout    time.Duration   // 0 selects the client's timeout
 	deadline   time.Time       // set if the call has spent part of its timeout on earlier steps
 	limit      time.Duration   // of one attempt; required if the context has no deadline
@@ -33,7 +32,6 @@ type request struct {
 	lateAfter  time.Duration   // of a renewal, which stays open for longer than the member may work on it
 	isQuiet    bool            // the application does not depend on the request, so a failure is not logged
 	mayBorrow  bool            // the request is small, and may use the idle connection of the renewals
-	reason     *endReason      // sent only by retryWithReason
 
 	sessionless bool                    // the client is closed, so no session is available
 	last        atomic.Pointer[failure] // of the most informative attempt
@@ -143,13 +141,6 @@ func (r *request) verdict(f *failure) error {
 	return unknown
 }
 
-// mayHaveUnsupportedField reports whether the cluster may have rejected a field of a higher feature level. It
-// examines the last attempt, because the call's error is ErrUnknown if an earlier attempt was ambiguous.
-func (r *request) mayHaveUnsupportedField() bool {
-	last := r.last.Load()
-	return last != nil && mayRejectSequence(last.Code)
-}
-
 // stampedAttempt makes one attempt, under a session if the request needs one.
 func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 	if r.effect == exactlyOnce && r.stamp == nil && !r.sessionless {
@@ -159,13 +150,7 @@ func (c *Client) stampedAttempt(ctx context.Context, r *request) *failure {
 			return failureOf(err)
 		}
 	}
-	f := c.attempt(ctx, callPool, r)
-	if f != nil && f.Code == ErrLeaseNotFound && f.Reason == "" && r.stamp != nil {
-		if !r.namesLease || !c.isRenewable(ctx, r.stamp.session.lease) {
-			f.Reason = sessionExpired // Older members send no reason.
-		}
-	}
-	return f
+	return c.attempt(ctx, callPool, r)
 }
 
 // attempt sends the request to the current member, and again if a new token may fix a rejection.

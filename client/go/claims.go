@@ -7,10 +7,7 @@ import (
 	"time"
 )
 
-const (
-	claimsLinger = 30 * time.Second // of the claims watch, after its last waiter
-	fallbackTime = 30 * time.Second // without locks/enqueue, after the cluster has rejected it
-)
+const claimsLinger = 30 * time.Second // of the claims watch, after its last waiter
 
 // A claimID identifies one acquisition.
 type claimID struct {
@@ -42,50 +39,37 @@ type claimTable struct {
 	client *Client
 	group  uint64 // the high 32 bits of every attempt number
 
-	mu            sync.Mutex
-	waiters       map[claimID]*waiter
-	queued        int          // the calls of await in progress
-	watch         *claimsWatch // nil unless the watch is running
-	fallbackUntil time.Time
+	mu      sync.Mutex
+	waiters map[claimID]*waiter
+	queued  int          // the calls of await in progress
+	watch   *claimsWatch // nil unless the watch is running
 }
 
 type claimsWatch struct {
 	linger *time.Timer // stops the watch unless a claim is queued
 	stop   context.CancelFunc
 	failed chan struct{} // closed after a permanent error
+	err    error         // set before failed is closed
 
 	// Guarded by claimTable.mu.
 	accessToken string
 	reopen      context.CancelFunc
 }
 
-// errClaimUnknown makes the request repeat locks/enqueue, and errNoClaimsWatch makes it use streams/acquire.
-var (
-	errClaimUnknown  = fail(ambiguous, "the state of the claim is unknown")
-	errNoClaimsWatch = fail(ambiguous, "the claims watch has failed")
-)
+// errClaimUnknown makes the request repeat locks/enqueue.
+var errClaimUnknown = fail(ambiguous, "the state of the claim is unknown")
 
 func newClaimTable(c *Client) *claimTable {
 	return &claimTable{client: c, group: 1 + rand.Uint64N(1<<31-1), waiters: map[claimID]*waiter{}}
 }
 
-// register must precede locks/enqueue, because an event can arrive before the response. It returns nil while
-// requests must use streams/acquire.
+// register must precede locks/enqueue, because an event can arrive before the response.
 func (t *claimTable) register(id claimID) *waiter {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Now().Before(t.fallbackUntil) {
-		return nil
-	}
 	w := &waiter{id: id, changed: make(chan struct{}, 1)}
 	t.waiters[id] = w
 	return w
-}
-
-func (t *claimTable) usesFallback() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return time.Now().Before(t.fallbackUntil)
 }
 
 func (t *claimTable) unregister(w *waiter) {
@@ -94,27 +78,22 @@ func (t *claimTable) unregister(w *waiter) {
 	delete(t.waiters, w.id)
 }
 
-func (t *claimTable) fallBack() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.fallbackUntil = time.Now().Add(fallbackTime)
-}
-
 // await waits for the outcome of a claim that locks/enqueue has put in the queue. The failure is ambiguous
-// unless the cluster has reported it. The caller must have entered the client.
-func (t *claimTable) await(ctx context.Context, w *waiter, queued claimResult) (number, *failure) {
+// unless the cluster has reported it. The error is that of a rejected watch, which leaves the claim in the queue.
+// The caller must have entered the client.
+func (t *claimTable) await(ctx context.Context, w *waiter, queued claimResult) (number, *failure, error) {
 	watch := t.retainWatch(queued.accessToken)
 	defer t.releaseWatch()
 	for {
 		if r, ok := t.takeOutcome(w, queued.Revision); ok {
-			return r.token, r.failure
+			return r.token, r.failure, nil
 		}
 		select {
 		case <-w.changed:
 		case <-watch.failed:
-			return 0, errNoClaimsWatch
+			return 0, nil, watch.err
 		case <-ctx.Done():
-			return 0, errClaimUnknown
+			return 0, errClaimUnknown, nil
 		}
 	}
 }
@@ -189,22 +168,26 @@ func (t *claimTable) newWatch() *watch {
 
 func (t *claimTable) run(ctx context.Context, running *claimsWatch) {
 	defer running.stop()
+	var err error
 	for hasFailed := false; !hasFailed && ctx.Err() == nil; {
 		opening, cancel := context.WithCancel(ctx)
 		t.mu.Lock()
 		running.reopen = cancel
 		t.mu.Unlock()
-		// streams/acquire reports the error if it also applies to a request.
-		_ = t.client.runWatch(opening, t.newWatch())
+		err = t.client.runWatch(opening, t.newWatch())
 		hasFailed = opening.Err() == nil
 		cancel()
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if running.linger.Stop(); t.watch == running {
-		t.watch, t.fallbackUntil = nil, time.Now().Add(fallbackTime)
+		t.watch = nil
 	}
-	close(running.failed)
+	if ctx.Err() == nil {
+		f := failureOf(err)
+		running.err = reject(f.Code, "cannot watch the queued lock request: %s", f.Message)
+		close(running.failed)
+	}
 }
 
 func (t *claimTable) apply(claims []wireClaim, revision number, isSnapshot bool) {

@@ -1,13 +1,10 @@
 package holdfast_test
 
 import (
-	"net/http"
 	"os"
-	"sync/atomic"
 	"testing"
 
 	"holdfast"
-	"holdfast/holdfasttest"
 )
 
 func TestOnlyACurrentGrantOfTheSameAttemptIsAccepted(t *testing.T) {
@@ -63,57 +60,21 @@ func TestOnlyAClaimThatACompleteSnapshotOmitsIsRepeated(t *testing.T) {
 	wantEqual(t, receive(t, listed), 4)
 }
 
-func TestAWaiterUsesItsOwnStreamIfTheClaimsWatchFails(t *testing.T) {
+func TestAReusedLeaseIsReplacedAfterAChangeOfUser(t *testing.T) {
 	m := startFakeMember(t)
-	a, result := m.lock("a")
-	a.respond(0, 1)
-	m.expect("streams/watch").event("ended", `"error": {"code": "invalid_argument"}`)
-	stream := m.expect("streams/acquire")
-	wantEqual(t, stream.Acquire, a.Acquire)
-	stream.event("granted", `"token": 2`)
-	eventually(t, "the client waits for the end of the response", func() bool { return m.clock.HasTimer(50 * ms) })
-	m.clock.Advance(50 * ms)
-	wantEqual(t, receive(t, result), 2)
-	go m.client.Lock(background, "b", longTTL) // Without a lease grant, the request would wait through an outage.
-	wantEqual(t, m.expect("streams/acquire").Acquire.Lease != a.Acquire.Lease, true)
-}
-
-func TestLocksWorkWithoutEnqueue(t *testing.T) {
-	const cycles = 10
-	member := forwardTo(holdfasttest.Start(t).Endpoint)
-	var enqueues atomic.Int32
-	client := connect(t, at(serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/locks/enqueue" {
-			member.ServeHTTP(w, r)
-			return
+	eventually(t, "a lease is reused", func() bool {
+		a, result := m.lock("a")
+		wantEqual(t, a.Acquire.Sequence, uint32(a.Acquire.Attempt))
+		isReused := a.Acquire.Sequence > 1
+		if isReused {
+			a.reject(holdfast.ErrPermissionDenied)
+			a = m.expect("locks/enqueue")
 		}
-		enqueues.Add(1)
-		http.Error(w, `{"error": {"code": "invalid_argument"}}`, http.StatusNotFound)
-	}).URL))
-	for i := 0; i < cycles; i++ {
-		wantError(t, must(client.Lock(background, "a", longTTL)).Release(background), nil)
-	}
-	wantEqual(t, enqueues.Load() < cycles/2, true)
-}
-
-func TestAReusedLeaseIsReplacedAfterAChangeOfUserOrFeatureLevel(t *testing.T) {
-	for _, code := range []holdfast.Code{holdfast.ErrPermissionDenied, holdfast.ErrNotEnabled,
-		holdfast.ErrInvalidArgument} {
-		m := startFakeMember(t)
-		eventually(t, "a lease is reused", func() bool {
-			a, result := m.lock("a")
-			wantEqual(t, a.Acquire.Sequence, uint32(a.Acquire.Attempt))
-			isReused := a.Acquire.Sequence > 1
-			if isReused {
-				a.reject(code)
-				a = m.expect("locks/enqueue")
-			}
-			wantEqual(t, uint32(a.Acquire.Attempt), 1)
-			a.respond(7, 7)
-			wantEqual(t, receive(t, result), 7)
-			return isReused
-		})
-	}
+		wantEqual(t, uint32(a.Acquire.Attempt), 1)
+		a.respond(7, 7)
+		wantEqual(t, receive(t, result), 7)
+		return isReused
+	})
 }
 
 func TestANewTokenReopensTheClaimsWatch(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 //	noClaim -> requested -> queued -> granted -> held <-> downgrading
 //
 // A request can be granted without being queued. A renewal can grant a claim, or move a claim back to requested
-// until the application has received the lock. A release returns to noClaim, and a loss ends the lease. From
-// spareLevel, an idle lease is in the phase finished.
+// until the application has received the lock. A release returns to noClaim, and a loss ends the lease. An
+// idle lease is in the phase finished.
 type claimPhase int
 
 const (
@@ -31,12 +31,11 @@ type claimState struct {
 	runToken       uint64        // the token for which the cluster has recorded a deferred run
 	accepted       instant       // when the application received the lock
 	atMost         time.Duration // the maximum hold time, or 0
-	isOrdered      bool          // the request has a sequence number
 	notify         func()        // interrupts the current step of the acquisition, or reports the end of the lease
 }
 
 // reset keeps only what an idle lease needs.
-func (s *claimState) reset() { *s = claimState{attempt: s.attempt, isOrdered: s.isOrdered} }
+func (s *claimState) reset() { *s = claimState{attempt: s.attempt} }
 
 func (s *claimState) isHeld() bool { return s.phase == claimHeld || s.phase == claimDowngrading }
 
@@ -54,12 +53,12 @@ type claimVerdict struct {
 	Token  number
 }
 
-// startClaim returns the numbers of the next acquisition. The sequence is 0 below orderLevel.
+// startClaim returns the numbers of the next acquisition.
 func (l *lease) startClaim(group uint64) (attempt, sequence uint64) {
 	sequence = l.nextSequence()
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	l.claim = claimState{phase: claimRequested, attempt: group<<32 | l.requests, isOrdered: sequence != 0}
+	l.claim = claimState{phase: claimRequested, attempt: group<<32 | sequence}
 	return l.claim.attempt, sequence
 }
 
@@ -125,23 +124,19 @@ func (l *lease) recordDowngrade(token uint64, isUndecided bool) {
 	}
 }
 
-// finishClaim makes the lease idle, and reports whether it may become a spare. The keeper calls ended when the
-// lease ends.
-func (l *lease) finishClaim(ended func()) bool {
+// finishClaim makes the lease idle. The keeper calls ended when the lease ends.
+func (l *lease) finishClaim(ended func()) {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	if l.claim.reset(); l.level >= spareLevel {
-		l.claim.phase, l.claim.notify = claimFinished, ended
-	}
-	return l.level >= spareLevel
+	l.claim.reset()
+	l.claim.phase, l.claim.notify = claimFinished, ended
 }
 
-// isReusable reports whether the lease of a released lock can serve another request. Without sequence numbers,
-// a late request or a restore could revive an old claim, which the renewals would keep alive.
+// isReusable reports whether the lease of a released lock can serve another request.
 func (l *lease) isReusable() bool {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	return l.cause == "" && l.pins == 0 && l.claim.isOrdered && l.level >= orderLevel && l.requests < math.MaxUint32
+	return l.cause == "" && l.pins == 0 && l.requests < math.MaxUint32
 }
 
 // The remaining methods require keeper.mu.
@@ -164,7 +159,7 @@ func (l *lease) holdTimeLeft(now instant) time.Duration {
 
 func (l *lease) claimEntry() claimEntry {
 	switch s := &l.claim; {
-	case s.phase == noClaim || l.level < orderLevel:
+	case s.phase == noClaim:
 		return claimEntry{}
 	case s.isHeld():
 		return claimEntry{Attempt: s.attempt, Token: s.token, Downgrading: s.phase == claimDowngrading}

@@ -36,7 +36,7 @@ func (c *Client) putExpiring(ctx context.Context, put object, ttl time.Duration)
 		var written struct{ Revision number }
 		put["lease"] = granted.Lease
 		err = c.call(ctx, &request{method: "config/put", body: object{"put": put}, result: &written,
-			effect: exactlyOnce, deadline: deadline, namesLease: true})
+			effect: exactlyOnce, deadline: deadline})
 		if hasCode(err, ErrLeaseNotFound) {
 			continue
 		}

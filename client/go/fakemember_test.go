@@ -21,7 +21,6 @@ type fakeMember struct {
 	t        *testing.T
 	client   *holdfast.Client
 	clock    *holdfast.ManualClock
-	level    atomic.Int32      // in the responses to leases/grant
 	requests chan *fakeRequest // lock requests and streams
 	calls    sync.Map          // a channel for each other method
 	held     []*holdfast.Lock  // released when the test ends
@@ -60,7 +59,6 @@ func startFakeMember(t *testing.T, scripted ...string) *fakeMember {
 
 func startFakeMemberWith(t *testing.T, options holdfast.Options, scripted ...string) *fakeMember {
 	m := &fakeMember{t: t, requests: make(chan *fakeRequest, 100)}
-	m.level.Store(12)
 	var leases atomic.Int32
 	var isOver atomic.Bool
 	member := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -75,8 +73,8 @@ func startFakeMemberWith(t *testing.T, options holdfast.Options, scripted ...str
 		} else if request.Acquire.Lock != "" || request.Watches != nil {
 			m.requests <- request
 		} else if m.queue(method) <- request; isOver.Load() || !strings.Contains(fmt.Sprint(scripted), method) {
-			request.output <- fmt.Sprintf(`{"lease": %d, "ttlMs": %d, "featureLevel": %d}`,
-				leases.Add(1), request.TTLMs, m.level.Load())
+			request.output <- fmt.Sprintf(`{"lease": %d, "ttlMs": %d, "featureLevel": 14}`,
+				leases.Add(1), request.TTLMs)
 		}
 		request.writeResponse(w)
 	})
@@ -157,7 +155,7 @@ func (r *fakeRequest) respond(token, revision int) {
 }
 
 func (r *fakeRequest) grantLease(ttl time.Duration) {
-	r.output <- fmt.Sprintf(`{"lease": 1, "ttlMs": %d, "featureLevel": 12}`, ttl.Milliseconds())
+	r.output <- fmt.Sprintf(`{"lease": 1, "ttlMs": %d, "featureLevel": 14}`, ttl.Milliseconds())
 }
 
 func (r *fakeRequest) reject(code holdfast.Code) {

@@ -192,7 +192,7 @@ func (f *Settings) lostLayers(ctx context.Context, c *Client, entries []Entry) (
 	}
 	var history struct{ Lost, Restored bool }
 	err = c.call(ctx, &request{method: "cluster/compareHistory", body: object{"seen": seen}, result: &history})
-	if err != nil && !hasCode(err, ErrInvalidArgument) { // A member before 0.6.0 does not have the method.
+	if err != nil {
 		return lost, err
 	}
 	// Without an epoch, the loss shows only until the new history reaches the revision.

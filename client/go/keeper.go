@@ -51,7 +51,6 @@ type renewal struct {
 type renewalResult struct {
 	TTLMs, Instances, Sequences []number
 	Claims                      []claimVerdict
-	FeatureLevel                number
 }
 
 func (k *keeper) add(l *lease) *lease {
@@ -180,7 +179,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 	}
 	// A short lease cannot wait as long as a call.
 	wait := min(k.client.search.waitLimit(), n.lateAfter)
-	failedAt, waiting := k.process(n, &result, f, hasClaims, wait)
+	failedAt, waiting := k.process(n, &result, f, wait)
 	if len(waiting) == 0 {
 		return
 	}
@@ -201,7 +200,7 @@ func (k *keeper) send(ctx context.Context, n *renewal) {
 
 // process applies the outcome of a renewal. After a response of a suspect member, the leases wait for the search.
 // The renewal then stays open, and process returns these leases with the latest times of their next attempts.
-func (k *keeper) process(n *renewal, result *renewalResult, f *failure, hasClaims bool,
+func (k *keeper) process(n *renewal, result *renewalResult, f *failure,
 	wait time.Duration) (now instant, waiting map[*lease]instant) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -216,8 +215,6 @@ func (k *keeper) process(n *renewal, result *renewalResult, f *failure, hasClaim
 		case f == nil:
 			isNewest = n.apply(i, result) || isNewest
 		case l.renewal != n: // A newer attempt has taken over.
-		case hasClaims && mayRejectSequence(f.Code): // The cluster was restored to an older version.
-			l.level, l.renewal, l.retryAt = 0, nil, instant{}
 		case f.skipsPause:
 			l.renewal, l.retryAt = nil, instant{}
 		case f.isSuspect:
@@ -266,15 +263,15 @@ func (n *renewal) apply(i int, result *renewalResult) bool {
 		return false
 	}
 	l.renewal, l.retryAt, l.pause = nil, instant{}, 0
-	if l.level = result.FeatureLevel; isExtended {
+	if isExtended {
 		isEmpty := i < len(result.Instances) && result.Instances[i] == 0
-		l.sent, l.status = n.sent, leaseStatus{n.sentAt, isEmpty, uint64(itemAt(result.Sequences, i)), l.level}
+		l.sent, l.status = n.sent, leaseStatus{n.sentAt, isEmpty, uint64(itemAt(result.Sequences, i))}
 		signal(l.renewed)
 	}
 	return true
 }
 
-// itemAt returns the zero value if the list is too short. Older members omit some lists.
+// itemAt returns the zero value if the list is too short. A renewal without claims gets no verdicts.
 func itemAt[T any](list []T, i int) (item T) {
 	if i < len(list) {
 		item = list[i]

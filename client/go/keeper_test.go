@@ -58,7 +58,7 @@ func (r *fakeRequest) judge(status string, token int) {
 	if status == "lost" {
 		ttl = 0
 	}
-	r.output <- fmt.Sprintf(`{"ttlMs": [%d], "featureLevel": 12, "claims": [{"status": %q, "token": %d}]}`,
+	r.output <- fmt.Sprintf(`{"ttlMs": [%d], "claims": [{"status": %q, "token": %d}]}`,
 		ttl, status, token)
 }
 
@@ -126,24 +126,12 @@ func TestAnOvertakenResponseChangesNeitherTheLeaseNorTheClaim(t *testing.T) {
 }
 
 func TestALockThatARenewalDoesNotConfirmIsLost(t *testing.T) {
-	for name, respond := range map[string]func(*fakeMember, *fakeRequest){
-		"lost": func(_ *fakeMember, r *fakeRequest) { r.judge("lost", 0) },
-		"older version": func(m *fakeMember, r *fakeRequest) {
-			r.reject(holdfast.ErrInvalidArgument)
-			r = m.next(keepAlive)
-			wantEqual(m.t, len(r.Claims), 0)
-			r.output <- `{"ttlMs": [0]}`
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := startFakeMember(t, keepAlive)
-			lock, attempt := m.hold()
-			renewal := m.renewalAfter(untilRenewal)
-			wantEqual(t, renewal.Claims, []fakeClaim{{Attempt: attempt, Token: 7}})
-			respond(m, renewal)
-			await(t, "the lock is lost", lock.Lost())
-		})
-	}
+	m := startFakeMember(t, keepAlive)
+	lock, attempt := m.hold()
+	renewal := m.renewalAfter(untilRenewal)
+	wantEqual(t, renewal.Claims, []fakeClaim{{Attempt: attempt, Token: 7}})
+	renewal.judge("lost", 0)
+	await(t, "the lock is lost", lock.Lost())
 }
 
 func TestARenewalThatCrossesAGrantCausesNoLoss(t *testing.T) {
@@ -196,21 +184,4 @@ func TestARenewalThatCrossesAReleaseCausesNoLoss(t *testing.T) {
 	wantEqual(t, len(m.next(keepAlive).Claims), 0)
 	release.respond(0, 8)
 	wantError(t, receive(t, done), nil)
-}
-
-func TestALockFromBeforeAnUpgradeIsConfirmedButItsLeaseIsNotReused(t *testing.T) {
-	m := startFakeMember(t, keepAlive)
-	m.level.Store(0)
-	enqueue, result := m.acquire()
-	wantEqual(t, enqueue.Acquire.Sequence, 0)
-	enqueue.respond(7, 7)
-	lock := m.granted(result)
-	renewal := m.renewalAfter(untilRenewal)
-	wantEqual(t, len(renewal.Claims), 0)
-	renewal.extend(`, "featureLevel": 12`)
-	m.awaitResponses(0)
-	wantEqual(t, m.renewalAfter(untilRenewal).Claims, []fakeClaim{{Attempt: enqueue.Acquire.Attempt, Token: 7}})
-	wantError(t, lock.Release(background), nil)
-	next, _ := m.acquire()
-	wantEqual(t, next.Acquire.Lease != enqueue.Acquire.Lease, true)
 }

@@ -11,8 +11,7 @@ import (
 const maxLayers = 32
 
 // FollowLayers is like FollowWith for 1 to 32 prefixes, of which a later one overrides an earlier one. The
-// getters take the name that follows the prefix. No prefix may contain another. Layers need version 0.8.0 on
-// all members.
+// getters take the name that follows the prefix. No prefix may contain another.
 func (c *Client) FollowLayers(ctx context.Context, prefixes []string, options FollowOptions) (*Settings, error) {
 	keys, err := layersOf(prefixes)
 	if err != nil {

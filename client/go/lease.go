@@ -8,10 +8,8 @@ import (
 const (
 	defaultTTL = 10 * time.Second
 	minTTL     = 100 * time.Millisecond
-	orderLevel = 12 // the feature level from which requests have sequence numbers, and renewals have claims
 
-	// The feature levels of finished claims, deferred runs and the maximum hold time.
-	spareLevel, deferRunLevel, atMostLevel = 13, 13, 13
+	requiredLevel = 14 // the lowest feature level that this package supports
 
 	causeEnded  = "the lease has expired or was revoked"
 	causeLapsed = "the lease was not renewed in time" // only while the lease guards a held lock
@@ -30,7 +28,6 @@ type lease struct {
 	renewal  *renewal      // the newest attempt, while the lease waits for its result
 	retryAt  instant       // the end of the pause after a failed or late renewal
 	pause    time.Duration // after the last renewal, before jitter; 0 after a success
-	level    number        // the cluster's feature level, or 0 if it is unknown
 	requests uint64        // counts the acquisitions, or the requests of a registration
 	pins     int           // counts the pending requests that name this lease as an enclosing hold
 	claim    claimState
@@ -42,14 +39,7 @@ type lease struct {
 type leaseStatus struct {
 	sent     time.Time
 	isEmpty  bool   // the lease has no service instance
-	sequence uint64 // the highest number that the cluster has received; 0 below orderLevel
-	level    number
-}
-
-// isOutdated is true after a restore, and after an upgrade, because only a sequence number can reveal a later
-// restore.
-func (s leaseStatus) isOutdated(confirmed uint64) bool {
-	return s.sequence < confirmed || s.sequence == 0 && s.level >= orderLevel
+	sequence uint64 // the highest number that the cluster has received
 }
 
 func checkTTL(ttl time.Duration) error {
@@ -93,10 +83,15 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 		sent := c.keeper.now()
 		if o.err = c.retry(c.lingering, r); o.err == nil {
 			ttl := time.Duration(result.TTLMs) * time.Millisecond
-			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, level: result.FeatureLevel, sent: sent})
+			o.lease = c.keeper.add(&lease{id: uint64(result.Lease), ttl: ttl, sent: sent})
 		}
 		if r.hasSlot {
 			c.slots.leave()
+		}
+		if o.err == nil && result.FeatureLevel < requiredLevel {
+			c.idle.revoke(c.lingering, o.lease)
+			o = outcome{err: reject(ErrNotEnabled, "the cluster is below feature level %d, which this SDK needs; "+
+				"upgrade all members to 0.8.0 or later, and run them without --hold-feature-level", requiredLevel)}
 		}
 		select {
 		case done <- o:
@@ -123,10 +118,8 @@ func (c *Client) sendGrant(ctx context.Context, ttl time.Duration, r *request) (
 func (c *Client) revoke(ctx context.Context, l *lease) {
 	l.end("the lease was revoked")
 	r := &request{method: "leases/revoke", body: object{"lease": l.id}, timeout: l.ttl}
-	if l.check() == causeLapsed {
-		r.reason = &endReason{Kind: "lostContact"}
-	}
-	_ = c.retryWithReason(ctx, l, r)
+	r.body.setIf(l.check() == causeLapsed, "reason", endReason{Kind: "lostContact"})
+	_ = c.retry(ctx, r)
 }
 
 // isRenewable reports whether the cluster confirms that the lease has neither expired nor been unlocked.
@@ -136,44 +129,12 @@ func (c *Client) isRenewable(ctx context.Context, l *lease) bool {
 	return c.retry(ctx, r) == nil && len(result.TTLMs) == 1 && result.TTLMs[0] > 0
 }
 
-// retryInOrder is like retryWithReason, for a request with a sequence number of the lease. A restored cluster may
-// reject the number, so the request is then repeated without it.
-func (c *Client) retryInOrder(ctx context.Context, l *lease, sequence uint64, r *request) error {
-	r.body.setIf(sequence != 0, "sequence", sequence)
-	err := c.retryWithReason(ctx, l, r)
-	if err == nil || sequence == 0 || !r.mayHaveUnsupportedField() {
-		return err
-	}
-	delete(r.body, "sequence")
-	if err = c.retry(ctx, r); err == nil { // Otherwise another field may have caused the rejection.
-		l.stopOrdering()
-	}
-	return err
-}
-
-func mayRejectSequence(err error) bool { return hasCode(err, ErrNotEnabled, ErrInvalidArgument) }
-
-// nextSequence returns the number of a new request, or 0 if the cluster does not support sequence numbers.
+// nextSequence returns the number of a new request.
 func (l *lease) nextSequence() uint64 {
 	l.keeper.mu.Lock()
 	defer l.keeper.mu.Unlock()
-	if l.requests++; l.level < orderLevel {
-		return 0
-	}
+	l.requests++
 	return l.requests
-}
-
-func (l *lease) hasLevel(level number) bool {
-	l.keeper.mu.Lock()
-	defer l.keeper.mu.Unlock()
-	return l.level >= level
-}
-
-// stopOrdering records that the cluster has rejected a sequence number.
-func (l *lease) stopOrdering() {
-	l.keeper.mu.Lock()
-	defer l.keeper.mu.Unlock()
-	l.level, l.claim.isOrdered = 0, false
 }
 
 // safeFor returns the time for which the lease cannot expire. The 10% margin covers differing clock rates.
@@ -200,7 +161,7 @@ func (l *lease) expireLocked(now instant) {
 		l.endLocked(causeLapsed)
 	case s.isHeld() && l.holdTimeLeft(now) <= 0:
 		l.endLocked("the maximum hold time of " + s.atMost.String() + " has passed")
-	case s.phase == claimFinished && (l.safeFor(now) <= 0 || l.level < spareLevel):
+	case s.phase == claimFinished && l.safeFor(now) <= 0:
 		l.endLocked("the cluster did not confirm the idle lease")
 	}
 }

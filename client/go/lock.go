@@ -273,8 +273,8 @@ func (l *Lock) revoke(ctx context.Context) {
 func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := &request{method: "locks/release", effect: idempotent, deadline: deadline, reason: l.reason.Load(),
-		mayBorrow: true}
+	reason := l.reason.Load()
+	r := &request{method: "locks/release", effect: idempotent, deadline: deadline, mayBorrow: true}
 	var err error
 	if l.downgrading {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
@@ -283,7 +283,8 @@ func (l *Lock) release(ctx context.Context, deadline time.Time) error {
 	}
 	if err == nil {
 		r.body = object{"lock": l.name, "token": l.Token()}
-		err = l.client.retryWithReason(ctx, l.lease, r)
+		r.body.setIf(reason != nil, "reason", reason)
+		err = l.client.retry(ctx, r)
 	}
 	last := r.last.Load()
 	isCopy := r.ambiguous || last != nil && last.Reason == "already_released" // A proxy can repeat a request.

@@ -98,7 +98,6 @@ func TestAReentryCannotExceedItsHold(t *testing.T) {
 func TestTheMaximumHoldTimeEndsEveryHandle(t *testing.T) {
 	const limit = 70 * ms
 	m := timingTest{fakeMember: startFakeMember(t)}
-	m.level.Store(13)
 	enqueue, result := m.acquire(holdfast.AtMost(limit))
 	m.clock.Advance(time.Second)
 	enqueue.respond(7, 7)

@@ -7,10 +7,7 @@ import (
 	"strings"
 )
 
-const (
-	reasonLevel     = 12  // the feature level from which the cluster accepts reasons
-	maxReasonLength = 200 // in characters
-)
+const maxReasonLength = 200 // in characters
 
 // An endReason explains a release, a deregistration or a revocation. An ordinary end has no reason.
 type endReason struct {
@@ -56,20 +53,4 @@ func errorTypeName(err error) string {
 		return errorTypeName(errors.Unwrap(err))
 	}
 	return name
-}
-
-// retryWithReason is like retry, and adds r.reason if the lease's level allows it. A reason must never keep a lock
-// held, so a rejected request is repeated without the reason. The repetition shares r, which preserves the deadline
-// and the record of ambiguous attempts.
-func (c *Client) retryWithReason(ctx context.Context, l *lease, r *request) error {
-	if r.reason == nil || !l.hasLevel(reasonLevel) {
-		return c.retry(ctx, r)
-	}
-	r.body["reason"] = r.reason
-	err := c.retry(ctx, r)
-	if err == nil || !r.mayHaveUnsupportedField() {
-		return err
-	}
-	delete(r.body, "reason")
-	return c.retry(ctx, r)
 }

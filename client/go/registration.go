@@ -130,9 +130,11 @@ func isOutage(err error) bool { return errors.Is(err, ErrUnavailable) || errors.
 
 // send gives the request the next sequence number, so that a late copy cannot undo a newer request.
 func (r *Registration) send(ctx context.Context, q *request) error {
-	err := r.client.retryInOrder(ctx, r.lease, r.lease.nextSequence(), q)
+	sequence := r.lease.nextSequence()
+	q.body["sequence"] = sequence
+	err := r.client.retry(ctx, q)
 	if err == nil {
-		r.sequence, _ = q.body["sequence"].(uint64)
+		r.sequence = sequence
 		r.succeededAt = r.client.keeper.monotonic()
 	}
 	return err
@@ -165,8 +167,6 @@ func (r *Registration) sendRegistration(ctx context.Context, h *healthReport, in
 		r.revision, r.registeredAt, r.accepted = uint64(result.Revision), r.client.keeper.monotonic(), h
 	case hasCode(err, ErrLeaseNotFound):
 		r.lease.end("the lease has expired")
-	case hasCode(err, ErrNotEnabled): // The cluster is too old for registeredAt.
-		r.revision = 0
 	}
 	return err
 }
@@ -247,7 +247,7 @@ func (r *Registration) repair(ctx context.Context) (err error) {
 	switch {
 	case r.registeredAt.IsZero(), isDone(r.lease.ended), status.isEmpty && status.sent.After(r.registeredAt):
 		err = r.restore(ctx, h)
-	case hasChanges, status.isOutdated(r.sequence) && status.sent.After(r.succeededAt):
+	case hasChanges, status.sequence < r.sequence && status.sent.After(r.succeededAt): // A restore lowers the number.
 		err = r.register(ctx, h)
 	case r.accepted != h:
 		err = r.mark(ctx, h)
@@ -291,7 +291,9 @@ func (r *Registration) deregister(ctx context.Context) error {
 		return nil
 	}
 	body := object{"service": r.service, "id": r.id, "lease": r.lease.id}
-	err := r.send(ctx, &request{method: "registry/deregister", body: body, effect: idempotent, reason: r.reason.Load()})
+	reason := r.reason.Load()
+	body.setIf(reason != nil, "reason", reason)
+	err := r.send(ctx, &request{method: "registry/deregister", body: body, effect: idempotent})
 	if isOutage(err) {
 		r.lease.end("the registration was closed")
 		return err

@@ -21,7 +21,7 @@ func (m *fakeMember) register() *holdfast.Registration {
 }
 
 func TestOnlyARenewalAfterTheLastReportRevealsARestore(t *testing.T) {
-	const afterRegistration = `, "featureLevel": 12, "instances": [1], "sequences": [1]`
+	const afterRegistration = `, "instances": [1], "sequences": [1]`
 	m := startFakeMember(t, keepAlive)
 	registration := m.register()
 	crossing := m.renewalAfter(untilRenewal)
@@ -70,24 +70,4 @@ func TestChangesDuringAnOutageArriveAfterwardUnlessTheyAreInvalid(t *testing.T) 
 	wantEqual(t, []any{changed.Version, changed.Zone, len(changed.Tags)}, []any{"2", "z", 0})
 	changed = changeDuringOutage(holdfast.Passing, holdfast.SetMetadata(map[string]string{"": "no key"}))
 	wantEqual(t, []any{changed.Version, len(changed.Metadata)}, []any{"2", 0})
-}
-
-func TestOnlyARejectedSequenceStopsTheOrderingOfReports(t *testing.T) {
-	m := startFakeMember(t, "registry/mark")
-	registration, done := m.register(), make(chan error, 1)
-	reportWithoutSequence := func(rejected uint64) *fakeRequest {
-		go func() { done <- registration.SetHealth(background, holdfast.Warning, "") }()
-		ordered := m.next("registry/mark")
-		ordered.reject(holdfast.ErrInvalidArgument)
-		plain := m.next("registry/mark")
-		wantEqual(t, []uint64{ordered.Sequence, plain.Sequence}, []uint64{rejected, 0})
-		return plain
-	}
-	reportWithoutSequence(2).reject(holdfast.ErrLimitExceeded)
-	wantError(t, receive(t, done), holdfast.ErrLimitExceeded)
-	m.next("registry/mark").respond(0, 1) // The background task sends the last valid health again.
-	reportWithoutSequence(4).respond(0, 2)
-	wantError(t, receive(t, done), nil)
-	wantError(t, registration.Close(background), nil)
-	wantEqual(t, m.next("registry/deregister").Sequence, 0)
 }

@@ -12,7 +12,7 @@ const (
 
 // A validationReport is the newest verdict, and the watch to which it applies.
 type validationReport struct {
-	watchID    string // empty until a member of version 0.8.0 or later has opened the watch
+	watchID    string // empty until a member has opened the watch
 	revision   uint64
 	isRejected bool
 }

@@ -141,9 +141,6 @@ func (r *Resolver) takeRetry() bool {
 // up to 80 s while the instance keeps failing. Call ReportFailure after a connection error or a timeout.
 func (r *Resolver) ReportFailure(instance Instance) { r.balancer.record(instance, callUnreachable) }
 
-// Failed is an alias of ReportFailure.
-func (r *Resolver) Failed(instance Instance) { r.ReportFailure(instance) }
-
 // Instances returns the instances that receive traffic, in order of ID.
 func (r *Resolver) Instances() []Instance {
 	r.balancer.mu.Lock()

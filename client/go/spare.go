@@ -34,8 +34,7 @@ type idleLeases struct {
 
 type idleLease struct {
 	*lease
-	since      time.Time
-	mayBeSpare bool // the lease's renewals cannot extend a claim that a restore has revived
+	since time.Time
 }
 
 func newIdleLeases(c *Client) *idleLeases {
@@ -51,8 +50,8 @@ func (all *idleLeases) offer(l *lease) bool {
 	if all.closed || !l.isReusable() {
 		return false
 	}
-	mayBeSpare := l.finishClaim(func() { go all.remove(l) })
-	all.leases = append(all.leases, idleLease{l, all.client.keeper.monotonic(), mayBeSpare})
+	l.finishClaim(func() { go all.remove(l) })
+	all.leases = append(all.leases, idleLease{l, all.client.keeper.monotonic()})
 	all.sweepWithin(idleTime)
 	return true
 }
@@ -129,7 +128,7 @@ func (all *idleLeases) sweep() {
 func (all *idleLeases) spares() map[time.Duration]*lease {
 	spares := map[time.Duration]*lease{}
 	for i := len(all.leases) - 1; i >= 0 && len(spares) < maxSpares; i-- {
-		if l := all.leases[i]; l.mayBeSpare && spares[l.ttl] == nil {
+		if l := all.leases[i]; spares[l.ttl] == nil {
 			spares[l.ttl] = l.lease
 		}
 	}

@@ -8,9 +8,8 @@ import (
 	"holdfast"
 )
 
-// cycle acquires and releases a lock at feature level 13, which leaves a spare lease.
+// cycle acquires and releases a lock, which leaves a spare lease.
 func (m *fakeMember) cycle(options ...holdfast.LockOption) (enqueue *fakeRequest) {
-	m.level.Store(13)
 	enqueue, result := m.acquire(options...)
 	enqueue.respond(7, 7)
 	wantError(m.t, m.granted(result).Release(background), nil)
@@ -21,7 +20,7 @@ func (m *fakeMember) cycle(options ...holdfast.LockOption) (enqueue *fakeRequest
 func (m *fakeMember) renewSpare(ttl time.Duration) *fakeRequest {
 	m.clock.Advance(ttl / 3)
 	renewal := m.next(keepAlive)
-	renewal.extend(`, "featureLevel": 13, "claims": [{"status": "absent"}]`)
+	renewal.extend(`, "claims": [{"status": "absent"}]`)
 	m.awaitResponses(0)
 	return renewal
 }
@@ -66,8 +65,6 @@ func TestASpareThatIsNotConfirmedIsRevokedSilently(t *testing.T) {
 	const ttl = 30 * time.Second
 	for name, respond := range map[string]func(*fakeMember, *fakeRequest){
 		"revived claim": func(_ *fakeMember, r *fakeRequest) { r.judge("lost", 0) },
-		"lower level":   func(_ *fakeMember, r *fakeRequest) { r.extend(`, "featureLevel": 12`) },
-		"older version": func(_ *fakeMember, r *fakeRequest) { r.reject(holdfast.ErrInvalidArgument) },
 		"outage": func(m *fakeMember, r *fakeRequest) {
 			for i := 0; i < 3; i++ {
 				r.reject(holdfast.ErrUnavailable)

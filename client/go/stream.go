@@ -34,10 +34,9 @@ type event struct {
 	ID, WatchID                                   string
 	Error                                         *failure
 	ClusterID, StartRevision, NextRevision, Epoch number
-	ChangedRevision, Revision, Token, HeartbeatMs number
+	ChangedRevision, Revision, HeartbeatMs        number
 	Seen                                          struct{ ClusterID, Epoch number }
-	OuterLease                                    number
-	More, Complete, Snapshot, RunStarted          bool
+	More, Complete, Snapshot                      bool
 	Changes                                       []wireChange
 	Lost, Endpoints                               []string
 	Locks                                         []wireLock
@@ -73,7 +72,6 @@ type stream struct {
 
 	token       string // of the current attempt
 	established bool   // a member has accepted the request, so a rejected secret is probably being rotated
-	ambiguous   bool   // an attempt may have taken effect
 	responder   *route // the last route that delivered a response
 
 	opening atomic.Pointer[route] // set while an attempt waits for the start of its response
@@ -95,7 +93,6 @@ func (c *Client) runStream(ctx context.Context, s *stream) error {
 		if time.Since(opened) >= healthyAfter && !f.isSilent {
 			pace, refreshes = backoff{}, 0
 		}
-		s.ambiguous = s.ambiguous || f.class == ambiguous
 		switch {
 		case ctx.Err() != nil:
 			continue
@@ -216,12 +213,10 @@ func (c *Client) readEvents(ctx context.Context, s *stream, reader *silenceReade
 		case "leaderFound":
 			hasLeader, isProven = true, true
 			c.search.leaderFound(open)
-		case "watching", "queued":
+		case "watching":
 			s.established, watching = true, true
-		case "granted":
-			c.record(ctx, from, streamPool, nil)
 		}
-		if !hasLeader && e.name != "granted" {
+		if !hasLeader {
 			c.outages.failed(fail(temporary, "%s has no leader", from))
 		}
 		if err := s.handle(e); err == errFinished {
@@ -271,7 +266,7 @@ func nextEvent(lines *bufio.Scanner) (*event, error) {
 
 // hasData lists the events that are decoded. A future event may use a known field name for another type.
 var hasData = map[string]bool{"started": true, "watching": true, "keys": true, "service": true, "locks": true,
-	"cluster": true, "claims": true, "heartbeat": true, "granted": true, "ended": true}
+	"cluster": true, "claims": true, "heartbeat": true, "ended": true}
 
 // A silenceReader cancels the request if one Read takes too long. The time between reads does not count, so a
 // busy client is not mistaken for a silent member.

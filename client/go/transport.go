@@ -136,7 +136,7 @@ var poolLimits = [poolCount]struct {
 }{
 	callPool:    {maxCalls + reservedCalls, 5 * time.Second, connectTimeout},
 	renewalPool: {2, time.Minute, maxRenewalTime},
-	streamPool:  {maxCalls, time.Second, connectTimeout}, // Only streams/acquire leaves its connection reusable.
+	streamPool:  {maxCalls, time.Second, connectTimeout}, // Only a finished response leaves a connection idle.
 }
 
 // A route is the set of HTTP/1.1 connections to one endpoint, until the client leaves that endpoint.

@@ -12,7 +12,7 @@ import (
 // An object is a JSON object in a request.
 type object map[string]any
 
-// setIf omits unused fields, because an older member rejects a field that it does not know.
+// setIf omits an unused field.
 func (o object) setIf(used bool, name string, value any) {
 	if used {
 		o[name] = value

@@ -38,7 +38,7 @@ foreach(sdk python cpp ${built_sdks})
   holdfast_scenarios(sdk_matrix ${sdk} ${other_routes})
 endforeach()
 foreach(sdk python asyncio ${built_sdks}) # The C++ library has no HTTP transport.
-  holdfast_scenarios(sdk ${sdk} calls)
+  holdfast_scenarios(sdk ${sdk} calls rejections)
 endforeach()
 holdfast_scenarios(sdk asyncio ${front_end})
 holdfast_scenarios(sdk asyncio ${mixed} PART front_end)

@@ -83,7 +83,7 @@ class Mutations(unittest.TestCase):
                    "python/timing_test: a_failed_renewal_does_not_change_it", "the loss is not reported in time")
 
     def test_the_safe_time_counts_from_the_response(self) -> None:
-        self.check("_leases.py", "lease.level = sent, ttl,", "lease.level = now(), ttl,",
+        self.check("_leases.py", "lease.ttl = sent, ttl", "lease.ttl = now(), ttl",
                    "python/timing_test: from_the_send_time_of_a_renewal", "the loss is not reported in time")
 
     def test_a_loss_is_reported_only_at_the_next_renewal(self) -> None:

@@ -6,8 +6,6 @@ class Reasons(Scenario):
     def register(self, client):
         return client.open("register", service=self.name, instance="a", address="10.0.0.1", port=80, ttl_ms=LONG_TTL_MS)
 
-
-class CurrentLevel(Reasons):
     def test_only_a_marked_lock_or_registration_is_reported_as_failed(self):
         client = self.connect()
         client.call("release", handle=self.hold(client), failure="disk ✗ " + "x" * 5000)
@@ -54,14 +52,3 @@ class CurrentLevel(Reasons):
         self.cluster.heal()
         client.send("release", handle=lock)
         self.assertEqual(self.await_event("lock", "lockLost")[0], "lostContact")
-
-
-class LowFeatureLevel(Reasons):
-    server_options = ("--hold-feature-level",)
-
-    def test_a_failure_does_not_keep_the_lock_or_the_instance(self):
-        client = self.connect()
-        client.call("release", handle=self.hold(client), failure="broken")
-        self.assertEqual(self.cluster.tokens(self.name), [])
-        client.call("release", handle=self.register(client), failure="broken")
-        self.assertEqual(self.cluster.call("registry/services")["services"], [])

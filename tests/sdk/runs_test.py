@@ -165,15 +165,3 @@ class Limits(Scenario):
         self.assertIn(client.outcome(limited), ("unavailable", "wait_timed_out"))
         self.proxy.heal()
         self.assertCountEqual([client.token(lock) for lock in patient], self.cluster.tokens(self.name))
-
-
-class LowFeatureLevel(Scenario):
-    server_options = ("--hold-feature-level",)
-
-    def test_a_maximum_hold_time_is_rejected_but_a_nested_request_can_wait(self) -> None:
-        client = self.connect()
-        client.error(self.lock(client, at_most_ms=60_000), "rejected", "not_enabled")
-        self.cluster.acquire(self.name)
-        lock = self.enqueue(client, inside=self.hold(client, name=self.key))
-        self.cluster.release(self.name)
-        self.assertEqual([client.token(lock)], self.cluster.tokens(self.name))

@@ -223,14 +223,4 @@ class FullMember(Measured):
             self.assertEqual(self.proxy.watch_streams(), 0)
 
 
-class LowFeatureLevel(Measured):
-    server_options = ("--hold-feature-level",)
-
-    def test_waiters_fall_back_to_a_stream_each(self) -> None:
-        self.assertLess(self.cluster.metric("holdfast_feature_level"), 11)
-        client = self.connect()
-        self.assert_granted_in_order(client, [self.hold(client), self.enqueue(client), self.enqueue(client)])
-        self.await_no_leases_except(set())
-
-
 load_tests = front_end_cases(Locks)

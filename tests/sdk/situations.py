@@ -1,6 +1,5 @@
 """Produces the situations of situations.md. Each method `when_SITUATION` yields what it observes."""
 import contextlib
-import signal
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -466,7 +465,7 @@ class Restores(Situations):
         self.rendezvous.meet(lambda: self.cluster.ok("snapshot", "save", self.cluster.dir / "backup"))
 
     def restore_backup(self) -> None:
-        self.rendezvous.meet(lambda: self.cluster.restore(self.cluster.dir / "backup", *self.server_options))
+        self.rendezvous.meet(lambda: self.cluster.restore(self.cluster.dir / "backup"))
 
     def continue_wait(self, lock: int) -> Observations:
         yield becomes("queued again", lambda: self.cluster.waiters(self.name))
@@ -530,60 +529,6 @@ class Restore(Restores):
         self.client.call("set_health", handle=registration, health="critical")
         self.restore_backup()
         yield becomes("critical", lambda: self.health() == "critical")
-
-
-class LowFeatureLevel(Restores):
-    server_options = ("--hold-feature-level",)
-
-    def raise_level(self) -> None:
-        """Returns when the client has learned the new level from a renewal of each lease."""
-        def restart() -> None:
-            self.cluster.kill("n1", signal.SIGTERM)
-            self.cluster.options = []
-            self.cluster.start("n1")
-            until(lambda: self.cluster.call("cluster/self")["member"]["featureLevel"] >= 12, "the feature level rises")
-            leases = self.cluster.call("leases/list")["leases"]
-            self.cluster.await_renewal(*(lease["lease"] for lease in leases if lease["ttlMs"] == SHORT_TTL_MS))
-        self.rendezvous.meet(restart)
-
-    def when_a_lock_is_requested_after_a_release_at_a_low_level(self) -> Observations:
-        yield self.lease_after_release()
-
-    def when_a_restore_lowers_the_level_before_a_deregistration(self) -> Observations:
-        registration = self.register(SHORT_TTL_MS)
-        self.save_backup()
-        self.raise_level()
-        self.client.call("set_health", handle=registration, health="warning")
-        self.restore_backup()
-        # The read discards the connections to the old member. An attempt on such a connection would make the outcome unknown.
-        self.client.call("get", key=self.key)
-        yield self.release(registration)
-        yield self.health()
-
-    def when_a_restore_lowers_the_level_of_a_waiter(self) -> Observations:
-        self.cluster.acquire(self.name)
-        self.save_backup()
-        self.raise_level()
-        lock = self.enqueue(self.client, ttl_ms=SHORT_TTL_MS)
-        self.restore_backup()
-        yield from self.continue_wait(lock)
-
-    def quiet(self) -> str:
-        """Lasts for more than two renewals."""
-        count = len(self.own_requests())
-        return stays("quiet", lambda: len(self.own_requests()) == count, SHORT_TTL_MS)
-
-    def when_an_instance_is_older_than_an_upgrade_and_a_restore(self) -> Observations:
-        registration = self.register(SHORT_TTL_MS)
-        lease = self.cluster.instances(self.name)["one"]["lease"]
-        self.save_backup()
-        self.raise_level()
-        yield becomes("registered again", lambda: self.cluster.call("leases/keepAlive", leases=[lease])["sequences"][0])
-        yield self.quiet()
-        self.client.call("set_health", handle=registration, health="critical")
-        self.restore_backup()
-        yield becomes("critical", lambda: self.health() == "critical")
-        yield self.quiet()
 
 
 class Denial(Situations):

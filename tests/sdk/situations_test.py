@@ -79,8 +79,8 @@ class Table(unittest.TestCase):
                 cls.runs[row.method] = case, observed, pool.submit(run_row, case, row, observed)
 
     @classmethod
-    def start_cluster(cls, options: tuple[str, ...] = ()) -> Members:
-        cluster = Members(1, options=options).__enter__()
+    def start_cluster(cls) -> Members:
+        cluster = Members(1).__enter__()
         cls.addClassCleanup(cluster.close)
         return cluster
 
@@ -90,7 +90,7 @@ class Table(unittest.TestCase):
         case.addCleanup = cls.addClassCleanup
         case.sdk = sdks.selected()
         case.command = case.sdk.adapter()
-        case.cluster = cls.start_cluster(fault.server_options) if fault.has_own_cluster else cls.shared_cluster
+        case.cluster = cls.start_cluster() if fault.has_own_cluster else cls.shared_cluster
         case.route = AddressList(None, case.cluster)
         case.rendezvous = situations.Rendezvous(rows)
         case.rename()

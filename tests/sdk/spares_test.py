@@ -1,18 +1,6 @@
 """The spare lease that a client keeps for its next lock: docs/internals/client-protocol.md#reusing-a-lease."""
-import re
-import socket
-from collections.abc import Iterator
-
 from driver import Driver
-from fault_proxy import Connection, FaultProxy
 from scenario import LONG_TTL_MS, SHORT_TTL_MS, Scenario, throughout, until
-
-
-class Level12Proxy(FaultProxy):
-    """Reports feature level 12 to HTTP clients. A member's options can hold a new cluster only at a lower level."""
-
-    def receive(self, connection: Connection, source: socket.socket) -> Iterator[bytes]:
-        return (re.sub(rb'"featureLevel":\d\d', b'"featureLevel":12', data) for data in super().receive(connection, source))
 
 
 class Spares(Scenario):
@@ -66,14 +54,6 @@ class Reuse(Spares):
         self.await_no_leases_except(self.earlier_leases, spares=4)
         self.assertEqual(self.leases(), set(leases[2:]))
         client.call("close")
-        self.await_no_leases_except(self.earlier_leases)
-
-    def test_there_is_no_spare_at_level_12(self) -> None:
-        if not self.sdk.uses_http:
-            self.skipTest("the proxy rewrites only JSON")
-        proxy = Level12Proxy(self.cluster.client_ports["n1"])
-        self.addCleanup(proxy.refuse)
-        self.cycle(self.connect(endpoints=[proxy.address], discovery=False))
         self.await_no_leases_except(self.earlier_leases)
 
 

@@ -41,7 +41,7 @@ type Server struct {
 }
 
 // Start starts a server with an empty data directory, and waits until the server is ready. The server stops
-// when the test ends. It ignores the HOLDFAST_* variables. Start needs holdfastd 0.6.0 or later.
+// when the test ends. It ignores the HOLDFAST_* variables.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return StartWith(t, Options{})
@@ -74,8 +74,7 @@ func StartWith(t testing.TB, options Options) *Server {
 	}()
 	if err != nil {
 		text, _ := os.ReadFile(log.Name())
-		t.Fatalf("holdfastd --dev exited or was not ready within %v; holdfasttest needs holdfastd 0.6.0 or later:\n%s",
-			timeout, text)
+		t.Fatalf("holdfastd --dev exited or was not ready within %v:\n%s", timeout, text)
 	}
 	s.Endpoint = strings.TrimSpace(line)
 	return s

@@ -53,14 +53,14 @@ export interface LockOptions extends CampaignOptions {
   once?: string | undefined;
   /**
    * How long the cluster remembers the run, from 1 s to the default of 30 days. After that time, the run can
-   * be granted again. It needs feature level 12.
+   * be granted again.
    */
   keepMs?: number | undefined;
   /** The minimum hold time, counted from the grant. It outlasts the release. */
   atLeastMs?: number | undefined;
   /**
    * The maximum hold time, counted from the grant. The lock is then lost, and becomes free when the work has
-   * stopped or the lease has expired. It needs feature level 13.
+   * stopped or the lease has expired.
    */
   atMostMs?: number | undefined;
   /** Makes a request that starts during an outage retry until `waitMs`, instead of until `timeoutMs`. */
@@ -127,8 +127,7 @@ export async function acquire(core: Core, name: string, options: AcquireOptions,
   // A lock request fails quickly at a wrong address, but a candidate waits for the cluster.
   const failsQuickly = value === undefined && !options.outlastOutages && limits.deadline < waiting.deadline;
   const outlastsRelease = terms.once !== undefined || Boolean(terms.atLeastMs);
-  // Before streams/acquire, only the lease grant fails in an outage.
-  let lease = core.claims.usesFallback ? undefined : core.idleLeases.take(ttlMs, outlastsRelease);
+  let lease = core.idleLeases.take(ttlMs, outlastsRelease);
   // An idle lease does not show that the cluster is reachable, so the enqueue gets the grant's deadline.
   let joinBy = failsQuickly && lease ? limits.deadline : Infinity;
   if (failsQuickly) lease ??= await core.leases.grant(ttlMs, { ...limits, queueUntil: waiting.deadline });

@@ -97,7 +97,7 @@ export class Auth {
       this.#wrong = undefined;
     } catch (error) {
       if (!(error instanceof RejectedError)) throw error;
-      if (hasCode(error, "auth_off", "not_enabled")) {
+      if (hasCode(error, "auth_off")) {
         this.#anonymousUntil = now() + AUTH_OFF_PAUSE_MS;
         return;
       }

@@ -33,11 +33,8 @@ export class Claim {
 
   readonly #interrupt: () => void;
 
-  /**
-   * `sequence` is undefined if the requests are unordered. `interrupt` runs when a verdict has made the
-   * current request or wait unnecessary.
-   */
-  constructor(readonly id: ClaimId, public sequence: number | undefined, interrupt: () => void) {
+  /** `interrupt` runs when a verdict has made the current request or wait unnecessary. */
+  constructor(readonly id: ClaimId, readonly sequence: number, interrupt: () => void) {
     this.#interrupt = interrupt;
   }
 

@@ -2,16 +2,16 @@
 import { randomInt } from "node:crypto";
 
 import type { ClaimId } from "./claim.js";
+import { RejectedError } from "./errors.js";
 import type { Multiplexer } from "./multiplexer.js";
 import type { Source } from "./stream.js";
 import { Subscription } from "./subscription.js";
-import { Alarm, now } from "./time.js";
+import { Alarm } from "./time.js";
 import { type Limits, onAbort, Scope, type Signal, Waiters } from "./waiting.js";
 import type * as wire from "./wire.js";
 
 /** How long the watch stays open after its last waiter. */
 const LINGER_MS = 30_000;
-const FALLBACK_MS = 30_000;
 
 /** A lock request of this client, with the newest report about its claim. */
 export class Waiter {
@@ -38,20 +38,10 @@ export class Claims {
   #opening: Scope | undefined;
   #accessToken: string | undefined;
   #queued = 0;
-  #fallbackUntil = 0;
 
   constructor(streams: Multiplexer, closing: Signal) {
     this.#streams = streams;
     this.#closing = closing;
-  }
-
-  /** True while requests must use streams/acquire instead of locks/enqueue. */
-  get usesFallback(): boolean {
-    return now() < this.#fallbackUntil;
-  }
-
-  fallBack(): void {
-    this.#fallbackUntil = now() + FALLBACK_MS;
   }
 
   /** The attempt number of a lease's nth acquisition. Its high half is the claim group. */
@@ -78,7 +68,7 @@ export class Claims {
 
   /**
    * Waits for the grant or the failure of a claim that was queued as of the revision `queuedAt`. Returns
-   * undefined if the claim is missing, the watch has failed, or a limit is reached.
+   * undefined if the claim is missing or a limit is reached. Throws the error of a rejected watch.
    */
   async outcome(waiter: Waiter, queuedAt: bigint, limits: Limits): Promise<wire.Claim | undefined> {
     const watchEnded = this.#ensureWatch();
@@ -92,6 +82,7 @@ export class Claims {
         const isCurrent = report && report.revision >= queuedAt;
         if (isCurrent && (!report.state || hasLeftQueue(report.state))) return report.state;
       } while (!watchEnded.aborted && await waiter.changed.wait(limits));
+      if (watchEnded.aborted) throw watchEnded.reason;
       return undefined;
     } finally {
       unlink();
@@ -109,9 +100,9 @@ export class Claims {
   #open(watch: Scope): void {
     this.#opening?.abort();
     this.#opening = new Scope(watch.signal);
-    new Subscription(this.#streams).run(this.#source(), this.#opening.signal).catch(() => {
-      this.fallBack();
-      watch.abort();
+    new Subscription(this.#streams).run(this.#source(), this.#opening.signal).catch((error: unknown) => {
+      watch.abort(error instanceof RejectedError
+        ? new RejectedError(error.code, `cannot watch the queued lock request: ${error.message}`) : error);
     });
   }
 

@@ -122,7 +122,7 @@ export class Client implements AsyncDisposable {
   /**
    * Reads the keys under a prefix, and keeps the copy current. The signal cancels only this call.
    * An array has 1 to 32 layers, of which a later one overrides an earlier one. The getters then take the
-   * name that follows the prefix. Layers need version 0.8.0 on all members.
+   * name that follows the prefix.
    */
   follow<T>(prefix: string | readonly string[], options: FollowOptions<T> = {}): Promise<Settings<T>> {
     return this.#core.run(options, followChecks, (limits) =>

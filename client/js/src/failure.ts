@@ -14,9 +14,6 @@ const STATE_MACHINE = [
 ];
 const PROXY_LIMIT = "the request exceeds a proxy's size limit, such as nginx's client_max_body_size";
 
-/** The reason that the client assigns if a member is too old to know the method. */
-export const UNKNOWN_METHOD = "unknown_method";
-
 /** The reason while a restored cluster grants no locks. */
 export const LOCKS_PAUSED = "locks_paused";
 
@@ -54,7 +51,6 @@ export class Failure extends Error {
     if (reason === "") reason = undefined;
     const isKnown = code === "disk_full" || code === "invalid_argument" || SERVER_FAULTS.includes(code);
     const kind = code === "unknown" || (status >= 500 && !isKnown) ? "ambiguous" : "rejected";
-    if (status === 404 && code === "invalid_argument") reason = UNKNOWN_METHOD;
     const failure = new Failure(TEMPORARY.includes(code) ? "temporary" : kind, message, code, reason);
     if (LEADERLESS.includes(code)) failure.symptom = "leaderless";
     return failure;

@@ -171,8 +171,8 @@ export class Hold {
   async #sendRelease(call: Call): Promise<void> {
     const { claim } = this;
     if (claim.isDowngrading) await this.#sendDowngrade(call);
-    await this.lease.sendWithReason(this.reason, (reason) =>
-      this.core.rpc.call("locks/release", { lock: claim.id.lock, token: claim.token, reason }, call));
+    const request = { lock: claim.id.lock, token: claim.token, reason: this.reason };
+    await this.core.rpc.call("locks/release", request, call);
   }
 
   async #release(timeoutMs: number | undefined): Promise<void> {

@@ -1,6 +1,6 @@
 // Ref: docs/internals/client-protocol.md, "Reusing a lease".
 import type { Claim } from "./claim.js";
-import { type Lease, SPARE_LEVEL } from "./lease.js";
+import type { Lease } from "./lease.js";
 import type { Leases } from "./leases.js";
 import type { Members } from "./members.js";
 import { Alarm, now } from "./time.js";
@@ -46,7 +46,7 @@ export class IdleLeases {
       // An outage since then would leave the grant in doubt, but a lease grant fails harmlessly.
       if (outlastsRelease && now() - idle.since > IDLE_MS) break;
       const lease = this.#remove(idle);
-      if (lease.isOrdered && lease.safeMs() > ttlMs / 2) {
+      if (lease.safeMs() > ttlMs / 2) {
         lease.finishedAttempt = undefined;
         return lease;
       }
@@ -58,12 +58,12 @@ export class IdleLeases {
   /** Takes over a lease whose claim has certainly ended. Revokes a lease that cannot be reused. */
   put(lease: Lease, { id, sequence }: Claim): void {
     lease.claim = undefined;
-    const isReusable = sequence !== undefined && sequence < MAX_ACQUISITIONS && lease.pins === 0;
+    const isReusable = sequence < MAX_ACQUISITIONS && lease.pins === 0;
     if (!isReusable || lease.ended.aborted || this.#closing.aborted) {
       this.#leases.revoke(lease);
       return;
     }
-    if (lease.level >= SPARE_LEVEL) lease.finishedAttempt = id.attempt;
+    lease.finishedAttempt = id.attempt;
     const unlink = onAbort(lease.ended, () => { this.#leases.revokeSpare(this.#remove(idle)); });
     const idle = { lease, since: now(), unlink };
     this.#stack.push(idle);
@@ -80,7 +80,7 @@ export class IdleLeases {
     const spareTtls = new Set<number>();
     for (const idle of [...this.#stack].reverse()) {
       const { ttlMs } = idle.lease;
-      const isKept = idle.lease.isSpare && !spareTtls.has(ttlMs) && spareTtls.size < MAX_SPARES;
+      const isKept = !spareTtls.has(ttlMs) && spareTtls.size < MAX_SPARES;
       if (isKept) spareTtls.add(ttlMs);
       const idleMs = time - idle.since;
       const spareMs = Math.min(SPARE_TTLS * ttlMs, MAX_SPARE_MS);

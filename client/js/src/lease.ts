@@ -1,6 +1,5 @@
 // Ref: docs/internals/client-protocol.md, "Renewing leases" and "Ordering the requests of a lease".
 import type { Claim } from "./claim.js";
-import { hasCode, UnknownOutcomeError } from "./errors.js";
 import type { Reason } from "./reason.js";
 import { Instant } from "./time.js";
 import { Scope, type Signal, Waiters } from "./waiting.js";
@@ -8,17 +7,12 @@ import type { Belief, Verdict } from "./wire.js";
 
 /** The rest of the TTL covers the difference between the clock rates of the client and the leader. */
 const SAFE_SHARE = 0.9;
-/** The feature level from which the cluster accepts `sequence`, `claims` and `reason`. */
-const ORDER_LEVEL = 12;
-/** The feature level from which the cluster accepts `finished`, `deferRun` and `atMostMs`. */
-export const SPARE_LEVEL = 13;
 
 /** One lease's part of a renewal and its response. */
 export interface Renewal {
   readonly sent: Instant;
   readonly belief: Belief;
   readonly isExtended: boolean;
-  readonly level: number;
   readonly verdict: Verdict | undefined;
   readonly instances: number | undefined;
   readonly sequence: number | undefined;
@@ -39,28 +33,15 @@ export class Lease {
   requests = 0;
   /** The reason to send with the revocation. */
   revocationReason: Reason | undefined;
-  /** The last attempt of an idle lease, if the cluster can check that the attempt's claim stays ended. */
+  /** The last attempt of an idle lease. Each renewal checks that the attempt's claim stays ended. */
   finishedAttempt: bigint | undefined;
   /** The number of pending requests that name this lease in `inside` or `around`. */
   pins = 0;
 
   #granted: Instant;
-  #level: number;
 
-  constructor(readonly id: bigint, readonly ttlMs: number, granted: Instant, level: number) {
+  constructor(readonly id: bigint, readonly ttlMs: number, granted: Instant) {
     this.#granted = granted;
-    this.#level = level;
-  }
-
-  /** The cluster's feature level, as last reported for this lease. */
-  get level(): number {
-    return this.#level;
-  }
-
-  set level(level: number) {
-    this.#level = level;
-    // A renewal without `finished` could extend a claim that a restore has revived.
-    if (this.isSpare && level < SPARE_LEVEL) this.end();
   }
 
   /** True for an idle lease that can be kept as a spare. */
@@ -73,14 +54,10 @@ export class Lease {
     return this.lastRenewal?.sent ?? this.#granted;
   }
 
-  get isOrdered(): boolean {
-    return this.level >= ORDER_LEVEL;
-  }
-
   /** The lease's entry in the `claims` of a renewal. */
   get belief(): Belief {
     if (this.isSpare) return { attempt: this.finishedAttempt, finished: true };
-    return this.claim && this.isOrdered ? this.claim.belief : {};
+    return this.claim?.belief ?? {};
   }
 
   /** The time for which the lease is certain to last. It reads the clock, and depends on no timer. */
@@ -95,38 +72,9 @@ export class Lease {
     return this.ended.aborted ? 0 : Math.max(leftMs, 0);
   }
 
-  /** Counts a request. Returns its `sequence`, or undefined if the cluster would reject the field. */
-  nextSequence(): number | undefined {
-    this.requests++;
-    return this.isOrdered ? this.requests : undefined;
-  }
-
-  /** Repeats a request without `sequence` if the cluster rejects the field, for example after a restore. */
-  async sendOrdered<T>(sequence: number | undefined, send: (sequence?: number) => Promise<T>): Promise<T> {
-    if (sequence === undefined || !this.isOrdered) return send();
-    try {
-      return await send(sequence);
-    } catch (error) {
-      if (!rejectsSequence(error)) throw error;
-    }
-    const result = await send();
-    this.level = 0; // Only this success shows that no other field has caused the rejection.
-    return result;
-  }
-
-  /**
-   * Repeats a request without its reason if the cluster rejects the field. `send` must use the same Call
-   * both times, so that the repetition knows about an ambiguous attempt.
-   */
-  async sendWithReason<T>(reason: Reason | undefined, send: (reason?: Reason) => Promise<T>): Promise<T> {
-    if (!reason || !this.isOrdered) return send();
-    try {
-      return await send(reason);
-    } catch (error) {
-      // After an ambiguous attempt, the rejection is the cause of the error.
-      if (!rejectsSequence(error instanceof UnknownOutcomeError ? error.cause : error)) throw error;
-    }
-    return send();
+  /** Counts a request, and returns its `sequence`. */
+  nextSequence(): number {
+    return ++this.requests;
   }
 
   /** Responses can arrive in any order, and can describe a belief that has changed since. */
@@ -141,7 +89,6 @@ export class Lease {
       if (renewal.verdict?.status !== "lost") this.end();
     } else if (renewal.sent.monotonic >= this.confirmed.monotonic) {
       this.lastRenewal = renewal;
-      this.level = renewal.level;
       if (verdict && verdict.status !== "none") this.claim?.judged(verdict);
       this.changed.wakeAll();
     }
@@ -157,11 +104,6 @@ export class Lease {
     this.#ended.abort(reason);
     this.changed.wakeAll();
   }
-}
-
-/** True for the errors of a cluster below feature level 12 when a request has a `sequence` or a `reason`. */
-export function rejectsSequence(error: unknown): boolean {
-  return hasCode(error, "not_enabled", "invalid_argument");
 }
 
 function isSame(a: Belief, b: Belief): boolean {

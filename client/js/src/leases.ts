@@ -1,4 +1,5 @@
 // Ref: docs/internals/client-protocol.md, "Renewing leases".
+import { RejectedError } from "./errors.js";
 import { Lease } from "./lease.js";
 import type { Lifetime } from "./lifetime.js";
 import { Renewer } from "./renewer.js";
@@ -6,6 +7,7 @@ import type { Call, Rpc } from "./rpc.js";
 import { Instant, now } from "./time.js";
 import { type Limits, onAbort, settles } from "./waiting.js";
 
+const REQUIRED_LEVEL = 14;
 /** How long close() waits for the revocation of a spare. */
 const SPARE_REVOCATION_MS = 250;
 
@@ -37,7 +39,14 @@ export class Leases {
       return { ttlMs: Math.ceil(ttlMs) };
     };
     const granting = this.#rpc.call("leases/grant", request, { ...limits, finishesAttempt: true })
-      .then((grant) => new Lease(BigInt(grant.lease), Number(grant.ttlMs), sent, grant.featureLevel ?? 0));
+      .then((grant) => {
+        const lease = new Lease(BigInt(grant.lease), Number(grant.ttlMs), sent);
+        if ((grant.featureLevel ?? 0) >= REQUIRED_LEVEL) return lease;
+        this.revoke(lease);
+        throw new RejectedError("not_enabled",
+          `the cluster is below feature level ${String(REQUIRED_LEVEL)}, which this SDK needs; `
+          + "upgrade all members to 0.8.0 or later, and run them without --hold-feature-level");
+      });
     try {
       return await this.#rpc.within(granting, { signal: limits.signal, deadline: Infinity });
     } catch (error) {
@@ -53,8 +62,8 @@ export class Leases {
   revoke(lease: Lease, first?: (limits: Limits) => Promise<unknown>): void {
     lease.end();
     const limits = (): Limits => this.#cleanupLimits(lease);
-    const revoke = (): Promise<object> => lease.sendWithReason(lease.revocationReason,
-      (reason) => this.#rpc.call("leases/revoke", { lease: lease.id, reason }, limits()));
+    const revoke = (): Promise<object> =>
+      this.#rpc.call("leases/revoke", { lease: lease.id, reason: lease.revocationReason }, limits());
     this.#lifetime.cleanUp(first ? first(limits()).then(revoke, revoke) : revoke());
   }
 

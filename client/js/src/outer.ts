@@ -24,7 +24,7 @@ export async function followOuterHold(core: Core, locks: string[], claim: Claim,
   const id = BigInt(grant.outerLease ?? 0);
   const shown = await show(core, id, claim.id.lock, { ...limits, maxAttemptMs: core.config.timeoutMs / 2 });
   if (!shown) return undefined;
-  const lease = new Lease(id, shown.ttlMs, shown.sent, 0);
+  const lease = new Lease(id, shown.ttlMs, shown.sent);
   lease.observed(shown.sent, shown.remainingMs);
   if (lease.safeMs() === 0) return undefined;
   claim.state = "held";

@@ -40,8 +40,7 @@ export class Registration implements AsyncDisposable {
   readonly #core: Core;
   readonly #scope: Scope;
   readonly #name: { service: string; id: string };
-  /** Never false, because older members reject the field. */
-  readonly #shared: true | undefined;
+  readonly #shared: boolean | undefined;
   /** Requests are sent one at a time, so that an older health cannot overwrite a newer one. */
   readonly #turn = new Semaphore(1);
   /** The properties for the next registration. */
@@ -70,9 +69,9 @@ export class Registration implements AsyncDisposable {
     this.signal = toAbortSignal(this.#scope.signal);
     this.#name = { service, id: options.id };
     this.#instance = describeInstance(options);
-    this.#shared = options.shared ? true : undefined;
+    this.#shared = options.shared;
     this.#status = { health: options.health ?? "passing" };
-    this.#lease = new Lease(NO_LEASE, options.ttlMs ?? DEFAULT_TTL_MS, new Instant(), 0);
+    this.#lease = new Lease(NO_LEASE, options.ttlMs ?? DEFAULT_TTL_MS, new Instant());
     this.#lease.end();
     onAbort(this.signal, () => { core.lifetime.cleanUp(this.#removal = this.#remove()); });
   }
@@ -200,16 +199,12 @@ export class Registration implements AsyncDisposable {
   }
 
   /** The sequence number keeps a late copy of the request from undoing a newer request. */
-  #send<M extends Write>(method: M, request: object, limits: Limits, why?: Reason): Promise<Responses[M]> {
-    return this.#lease.sendOrdered(this.#lease.nextSequence(), async (sequence) => {
-      const call = idempotent(limits);
-      // A cluster that rejects `sequence` also rejects `reason`.
-      const response = await this.#lease.sendWithReason(sequence === undefined ? undefined : why,
-        (reason) => this.#core.rpc.call(method, { ...request, sequence, reason }, call));
-      this.#answeredAt = now();
-      this.#applied = sequence ?? 0;
-      return response;
-    });
+  async #send<M extends Write>(method: M, request: object, limits: Limits): Promise<Responses[M]> {
+    const sequence = this.#lease.nextSequence();
+    const response = await this.#core.rpc.call(method, { ...request, sequence }, idempotent(limits));
+    this.#answeredAt = now();
+    this.#applied = sequence;
+    return response;
   }
 
   async #report(limits: Limits): Promise<void> {
@@ -259,8 +254,6 @@ export class Registration implements AsyncDisposable {
       } catch (error) {
         if (hasCode(error, "lease_not_found")) {
           this.#lease.end();
-        } else if (hasCode(error, "not_enabled") && this.#registeredAt !== undefined) {
-          this.#registeredAt = undefined;
         } else {
           if (hasCode(error, "not_holder")) this.#answeredAt = now();
           if (hasCode(error, "instance_not_found")) {
@@ -279,9 +272,7 @@ export class Registration implements AsyncDisposable {
     if (ended.aborted || !this.#accepted) return "missing";
     if (!lastRenewal || lastRenewal.sent.monotonic <= this.#answeredAt) return "current";
     if (lastRenewal.instances === 0) return "missing";
-    // After an upgrade, the lease needs a number, because only a number can reveal a later restore.
-    const expected = Math.max(this.#applied, this.#lease.isOrdered ? 1 : 0);
-    return (lastRenewal.sequence ?? 0) < expected ? "outdated" : "current";
+    return (lastRenewal.sequence ?? 0) < this.#applied ? "outdated" : "current";
   }
 
   /** Checks the state again, because setHealth() may have done the work during the wait for the turn. */
@@ -333,8 +324,8 @@ export class Registration implements AsyncDisposable {
     if (this.#lease.id === NO_LEASE) return;
     const limits = this.#core.limits(lifetime.stopped);
     try {
-      await this.#turn.run(limits, rpc.timedOut, () =>
-        this.#send("registry/deregister", { ...this.#name, lease: this.#lease.id }, limits, this.#reason));
+      await this.#turn.run(limits, rpc.timedOut, () => this.#send("registry/deregister",
+        { ...this.#name, lease: this.#lease.id, reason: this.#reason }, limits));
     } catch (error) {
       if (!hasCode(error, ...MISSING)) throw error;
     } finally {

@@ -6,7 +6,7 @@ import { pause, type Signal } from "./waiting.js";
 const PAUSE_MS = 250;
 const PAUSE_AFTER_FAILURE_MS = 2000;
 
-/** `watchId` is undefined until a member of version 0.8.0 or later has opened the watch. */
+/** `watchId` is undefined until a member has opened the watch. */
 interface Report {
   readonly watchId?: string | undefined;
   readonly revision: bigint;

@@ -1,6 +1,6 @@
 // Ref: docs/internals/client-protocol.md, "Renewing leases" and "Late renewals".
 import { isOutage, RejectedError } from "./errors.js";
-import { type Lease, rejectsSequence } from "./lease.js";
+import type { Lease } from "./lease.js";
 import type { Rpc } from "./rpc.js";
 import { afterInput, backoffMs, Instant, now } from "./time.js";
 import { ignore, Scope, type Signal } from "./waiting.js";
@@ -78,11 +78,11 @@ export class Renewer {
     const isQuiet = leases.every(({ isSpare }) => isSpare);
     let sent = new Instant();
     let beliefs: Belief[] = [];
-    const hasClaims = (): boolean => beliefs.some(({ attempt }) => attempt !== undefined);
     const request = (): object => {
       sent = new Instant();
       beliefs = leases.map(({ belief }) => belief);
-      return { leases: leases.map(({ id }) => id), claims: hasClaims() ? beliefs : undefined };
+      const hasClaims = beliefs.some(({ attempt }) => attempt !== undefined);
+      return { leases: leases.map(({ id }) => id), claims: hasClaims ? beliefs : undefined };
     };
     const limitMs = Math.max(Math.min(this.#ttlMs * 2 / 3, MAX_ATTEMPT_MS), MIN_ATTEMPT_MS);
     const timeoutMs = Math.max(lateMs, MIN_ATTEMPT_MS);
@@ -90,10 +90,8 @@ export class Renewer {
     try {
       response = await this.#rpc.renew(request, timeoutMs, limitMs, scope.signal, isQuiet);
     } catch (error) {
-      const rejectsClaims = hasClaims() && rejectsSequence(error);
-      if (rejectsClaims) for (const lease of leases) lease.level = 0;
-      else if (!isQuiet && error instanceof RejectedError && !isOutage(error)) this.#log(error.message);
-      await this.#repeat(scope, rejectsClaims ? 0 : pauseMs);
+      if (!isQuiet && error instanceof RejectedError && !isOutage(error)) this.#log(error.message);
+      await this.#repeat(scope, pauseMs);
       return;
     }
     if (round === this.#round) {
@@ -146,7 +144,6 @@ function deliver(response: Responses["leases/keepAlive"], leases: Lease[], belie
     lease.renewed({
       sent, isExtended,
       belief: beliefs[index] ?? {},
-      level: response.featureLevel ?? 0,
       verdict: response.claims?.[index],
       instances: response.instances?.[index],
       sequence: sequence === undefined ? undefined : Number(sequence),

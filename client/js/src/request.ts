@@ -1,9 +1,9 @@
 // Ref: docs/internals/client-protocol.md, "Acquiring a lock".
 import { Claim } from "./claim.js";
 import type { Core } from "./core.js";
-import { hasCode, isOutage, NOT_HELD, RejectedError } from "./errors.js";
-import { Failure, UNKNOWN_METHOD } from "./failure.js";
-import { type Lease, rejectsSequence, SPARE_LEVEL } from "./lease.js";
+import { hasCode, isOutage, NOT_HELD } from "./errors.js";
+import { Failure } from "./failure.js";
+import type { Lease } from "./lease.js";
 import type { Nesting } from "./nesting.js";
 import type { Call } from "./rpc.js";
 import { now } from "./time.js";
@@ -27,7 +27,6 @@ export function locksOf({ lock, also = [] }: Terms): string[] {
   return [lock, ...also];
 }
 
-const HEARTBEAT_MS = 1000;
 /** A wait can be unlimited, so each attempt needs a limit of its own in case the member hangs. */
 const ATTEMPT_MS = 5000;
 
@@ -47,7 +46,7 @@ export class LockRequest {
   #joinBy: number;
   /** The request or wait that is in progress. */
   #step: Scope | undefined;
-  #defersRun: boolean;
+  readonly #defersRun: boolean;
   /** A deferred run starts only with an immediate grant, or with locks/startRun. */
   #mayHaveStartedRun = false;
 
@@ -59,9 +58,9 @@ export class LockRequest {
     this.#isLeaseReused = lease.requests > 0;
     this.#waitUntil = waitUntil;
     this.#joinBy = joinBy;
-    this.#defersRun = terms.once !== undefined && terms.queue && lease.level >= SPARE_LEVEL;
+    this.#defersRun = terms.once !== undefined && terms.queue;
     const sequence = lease.nextSequence();
-    const id = { lock: terms.lock, lease: lease.id, attempt: core.claims.attempt(lease.requests) };
+    const id = { lock: terms.lock, lease: lease.id, attempt: core.claims.attempt(sequence) };
     this.claim = lease.claim = new Claim(id, sequence, () => { this.#step?.abort(); });
   }
 
@@ -85,7 +84,7 @@ export class LockRequest {
       }
       throw error;
     } finally {
-      if (isRejected && claim.sequence !== undefined) this.#core.idleLeases.put(this.#lease, claim);
+      if (isRejected) this.#core.idleLeases.put(this.#lease, claim);
       else if (this.outerGrant) this.#core.leases.revoke(this.#lease);
       else if (claim.state !== "held") this.#cleanUp();
     }
@@ -94,10 +93,6 @@ export class LockRequest {
   async #obtain(limits: Limits): Promise<boolean> {
     const { claim } = this;
     const lease = this.#lease;
-    if (this.#terms.atMostMs !== undefined && lease.level < SPARE_LEVEL) {
-      throw new RejectedError("not_enabled",
-        `a maximum hold time (atMostMs) needs feature level ${SPARE_LEVEL}: upgrade all members`);
-    }
     for (;;) {
       limits.signal.throwIfAborted();
       if (lease.ended.aborted || claim.state === "lost" || this.outerGrant) return false;
@@ -147,8 +142,8 @@ export class LockRequest {
     const lease = this.#lease;
     const { leases, rpc } = this.#core;
     if (lease.ended.aborted && claim.state !== "lost") return; // The cluster has ended the lease.
-    leases.revoke(lease, (limits) => lease.sendOrdered(claim.sequence,
-      (sequence) => rpc.call("locks/cancel", { ...claim.id, sequence }, limits)));
+    const request = { ...claim.id, sequence: claim.sequence };
+    leases.revoke(lease, (limits) => rpc.call("locks/cancel", request, limits));
   }
 
   /** Sends the request and waits for its result, unless a renewal reports the result first. */
@@ -164,47 +159,30 @@ export class LockRequest {
     try {
       await this.#transmit({ signal: step, deadline, maxAttemptMs: ATTEMPT_MS, onAmbiguous, mayBorrow });
     } catch (error) {
-      if (!step.signal.aborted && !this.#recover(error)) throw error;
+      if (step.signal.aborted) return;
+      if (!this.#needsNewLease(error)) throw error;
+      claim.state = "lost";
     } finally {
       step.detach();
       this.#step = undefined;
     }
   }
 
-  /** Returns true if the request can continue, either under this lease or under a new lease. */
-  #recover(error: unknown): boolean {
-    if (this.claim.sequence !== undefined && rejectsSequence(error)) {
-      this.#lease.level = 0;
-      this.claim.sequence = undefined;
-      this.#defersRun = false;
-      // An unordered request could inherit an older claim of the lease.
-      if (this.#isLeaseReused) this.claim.state = "lost";
-    } else if (hasCode(error, "lease_not_found")
-      || (this.#isLeaseReused && hasCode(error, "permission_denied"))) {
-      // The lease can outlive a finished request, and a reused lease can belong to an earlier user.
-      this.claim.state = "lost";
-    } else {
-      return false;
-    }
-    return true;
+  /** The lease can outlive a finished request, and a reused lease can belong to an earlier user. */
+  #needsNewLease(error: unknown): boolean {
+    return hasCode(error, "lease_not_found") || (this.#isLeaseReused && hasCode(error, "permission_denied"));
   }
 
   async #transmit(call: Call): Promise<void> {
-    const { rpc, claims } = this.#core;
-    if (!this.#terms.queue) {
-      this.#granted(await rpc.call("locks/acquire", this.#body, call));
-    } else if (claims.usesFallback) {
-      await rpc.retry(call, () => this.#stream(call));
-    } else {
-      await this.#enqueue(call);
-    }
+    if (this.#terms.queue) await this.#enqueue(call);
+    else this.#granted(await this.#core.rpc.call("locks/acquire", this.#body, call));
   }
 
   readonly #body = (): object => {
     const waitMs = this.#waitUntil === Infinity ? undefined : wholeMs(Math.max(this.#waitUntil - now(), 1));
     const { id, sequence } = this.claim;
-    const ordered = sequence && { sequence, deferRun: this.#defersRun || undefined, ...this.#nesting.fields };
-    return { acquire: Object.assign({ waitMs }, this.#terms, id, ordered) };
+    const fields = { sequence, deferRun: this.#defersRun || undefined, ...this.#nesting.fields };
+    return { acquire: Object.assign({ waitMs }, this.#terms, id, fields) };
   };
 
   #granted(grant: Grant): void {
@@ -230,28 +208,16 @@ export class LockRequest {
       if (claim.state === "requesting") claim.state = "queued";
       this.#nesting.queued();
       claims.watchAs(rpc.accessToken);
-      const outcome = await claims.outcome(waiter, BigInt(grant.revision), call);
+      const outcome = await claims.outcome(waiter, BigInt(grant.revision), call).catch((error: unknown) => {
+        claim.doubt();
+        throw error;
+      });
       const failure = outcome?.error && Failure.fromError(outcome.error);
       if (outcome && BigInt(outcome.token) !== 0n) claim.granted(BigInt(outcome.token));
       else if (failure?.kind === "rejected") throw failure.toRejection();
       else claim.doubt();
-    } catch (error) {
-      if (claim.sequence !== undefined || !isUnsupported(error)) throw error;
-      claims.fallBack();
     } finally {
       claims.remove(claim.id);
     }
   }
-
-  /** Waits on a connection of its own. The stream is read to its end, so that the connection is reused. */
-  async #stream(call: Call): Promise<void> {
-    for await (const event of this.#core.rpc.stream("streams/acquire", this.#body(), HEARTBEAT_MS, call)) {
-      if (event.name === "granted") this.#granted(event.data);
-      else if (event.name === "heartbeat") this.#nesting.queued();
-    }
-  }
-}
-
-function isUnsupported(error: unknown): boolean {
-  return error instanceof RejectedError && (error.code === "not_enabled" || error.reason === UNKNOWN_METHOD);
 }

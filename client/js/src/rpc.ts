@@ -190,8 +190,8 @@ export class Rpc {
     }
   }
 
-  /** Makes one attempt at a stream. An `ended` event is thrown as a Failure, unless it names a watch. */
-  async *stream(method: string, request: object, heartbeatMs: number, limits: Limits, detour = 0):
+  /** Makes one attempt at streams/watch. An `ended` event is thrown as a Failure, unless it names a watch. */
+  async *stream(watches: object[], heartbeatMs: number, limits: Limits, detour: number):
       AsyncGenerator<StreamEvent, void> {
     const token = await this.#auth.token(limits);
     let route = this.members.route();
@@ -199,7 +199,8 @@ export class Rpc {
     while (!(route = this.members.streamRoute(detour))) await this.#resolve(limits);
     const stream: OpenStream = { route, scope: new Scope(limits.signal), lacksLeader: false };
     const { signal } = stream.scope;
-    const attempt = { ...limits, ...route, signal, method, token, body: { ...request, heartbeatMs } };
+    const body = { watches, heartbeatMs };
+    const attempt = { ...limits, ...route, signal, method: "streams/watch", token, body };
     const openedAt = now();
     const leaderless = new Alarm(() => { reportLeaderless(); });
     const reportLeaderless = (): void => {
@@ -208,7 +209,6 @@ export class Rpc {
       leaderless.set(LEADERLESS_INTERVAL_MS);
     };
     let isStable = false;
-    let isFinished = false;
     this.search.streams.add(stream);
     try {
       for await (const event of this.transport.stream(attempt, heartbeatMs)) {
@@ -222,7 +222,7 @@ export class Rpc {
           continue;
         }
         if (name === "watching") this.onContact();
-        const provesLeader = name === "leaderFound" || name === "granted";
+        const provesLeader = name === "leaderFound";
         stream.lacksLeader = name === "leaderLost" || (stream.lacksLeader && !provesLeader);
         if (name === "leaderLost") reportLeaderless();
         if (provesLeader) leaderless.cancel();
@@ -233,10 +233,9 @@ export class Rpc {
           this.search.succeeded();
         }
         if (provesLeader || leaderMs > LEADER_REPORT_MS) this.#succeeded(route);
-        isFinished ||= name === "granted";
         yield event;
       }
-      if (!isFinished) throw new Failure("ambiguous", `${route.member.name} closed the stream`);
+      throw new Failure("ambiguous", `${route.member.name} closed the stream`);
     } catch (error) {
       if (error instanceof Failure && error.retryAfterMs > 0) {
         this.members.avoidForStreams(route, error.retryAfterMs);
@@ -386,8 +385,8 @@ function throwUnlessRepeatable(call: Call, failure: Failure): void {
   }
   if (failure.kind !== "rejected" || (call.isAmbiguous && failure.concernsCapacity)) return;
   const rejection = failure.toRejection();
-  // The stored outcomes end with the session, and older members do not report which lease is missing.
-  const isOutcome = failure.isFromStateMachine && !(call.session && failure.code === "lease_not_found");
+  // The stored outcomes end with the session.
+  const isOutcome = failure.isFromStateMachine && failure.reason !== "session_expired";
   throw call.isAmbiguous && !isOutcome ? unknownOutcome(rejection) : rejection;
 }
 

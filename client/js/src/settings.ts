@@ -4,7 +4,6 @@ import { Cache } from "./cache.js";
 import type { Core } from "./core.js";
 import { Entries } from "./entries.js";
 import { hasCode, invalid, messageOf, RejectedError } from "./errors.js";
-import { UNKNOWN_METHOD } from "./failure.js";
 import { type Entry, fromEntry, readRange, toEntry } from "./keys.js";
 import { type FollowedKeys, quoted } from "./layers.js";
 import { Listener } from "./listener.js";
@@ -217,11 +216,7 @@ export class Settings<T = unknown> extends Values implements Disposable {
     const last = stored?.entries.map(toEntry) ?? [...version.copy.entries.values()];
     const kept = this.#keys.emptied(last, entries);
     if (!seen || kept.length === 0) return read;
-    const { lost, restored } = await this.#core.rpc.call("cluster/compareHistory", { seen }, limits)
-      .catch((error: unknown) => {
-        if (!(error instanceof RejectedError && error.reason === UNKNOWN_METHOD)) throw error;
-        return { lost: false, restored: false };
-      });
+    const { lost, restored } = await this.#core.rpc.call("cluster/compareHistory", { seen }, limits);
     // Without an epoch, the loss shows only until the new history reaches the revision.
     if (!lost && !(this.#withheld && seen.epoch === "0" && !restored)) return read;
     if (quoted((this.#withheld ?? this.#latest).kept ?? []) !== quoted(kept)) {

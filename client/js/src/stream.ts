@@ -111,7 +111,7 @@ export class WatchStream {
     const watches = [...this.#byId.values()].map(({ request }) => request);
     const heartbeatMs = watches.every((watch) => "cluster" in watch) ? DISCOVERY_HEARTBEAT_MS : HEARTBEAT_MS;
     const limits = { signal: this.#scope.signal, deadline: Infinity };
-    for await (const event of rpc.stream("streams/watch", { watches }, heartbeatMs, limits, this.detour)) {
+    for await (const event of rpc.stream(watches, heartbeatMs, limits, this.detour)) {
       this.#dispatch(event, onEnded);
       this.#trackLeader(event.name);
       if (this.isClosed) return;

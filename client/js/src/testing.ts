@@ -73,9 +73,7 @@ export async function startServer(options: ServerOptions = {}): Promise<Server> 
   }
   await close();
   signal?.throwIfAborted();
-  const hint = log.includes('unknown option "--dev"')
-    ? ", because the test helper needs holdfastd 0.6.0 or later" : "";
-  throw new Error(`${program} did not become ready${hint}:\n${log.slice(-2000)}`);
+  throw new Error(`${program} did not become ready:\n${log.slice(-2000)}`);
 }
 
 /** Returns a client of a new server. Pass the context of a node:test test, whose end closes both. */

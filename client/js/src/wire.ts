@@ -65,9 +65,7 @@ export interface Responses {
   "config/reportValidation": object;
   "config/transact": Transacted;
   "leases/grant": { lease: Int64; ttlMs: Int64; featureLevel?: number };
-  "leases/keepAlive": {
-    ttlMs: Int64[]; instances?: number[]; featureLevel?: number; sequences?: Int64[]; claims?: Verdict[];
-  };
+  "leases/keepAlive": { ttlMs: Int64[]; instances?: number[]; sequences?: Int64[]; claims?: Verdict[] };
   "leases/revoke": object;
   "leases/show": { ttlMs: Int64; remainingMs: Int64; attached: string[]; more: boolean; unlocked: boolean };
   "locks/acquire": Grant;
@@ -86,7 +84,7 @@ export interface Responses {
 
 export type Method = keyof Responses;
 
-/** An event of streams/watch or streams/acquire. Readers ignore the names that are missing here. */
+/** An event of streams/watch. Readers ignore the names that are missing here. */
 export type StreamEvent = NamedEvent & {
   data: { id?: string; heartbeatMs?: number };
   /** The client adds this field to an `ended` event. */
@@ -103,7 +101,6 @@ type NamedEvent =
   | { name: "locks"; data: { locks: LockState[] } }
   | { name: "claims"; data: { claims: Claim[]; revision: Int64; snapshot: boolean; more: boolean } }
   | { name: "cluster"; data: { endpoints: string[] } }
-  | { name: "granted"; data: Grant }
   | { name: "ended"; data: { error: ErrorBody } }
   | { name: "heartbeat" | "leaderLost" | "leaderFound"; data: object };
 

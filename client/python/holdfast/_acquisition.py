@@ -6,18 +6,17 @@ import math
 
 from ._clock import now
 from ._core import Core
-from ._errors import (CLUSTER_UNAVAILABLE, LOCKS_PAUSED, STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError,
-                      UnknownOutcomeError, code_of, is_transient, reason_of, rejected, unavailable)
-from ._lease_state import SPARE_LEVEL, Claim, ClaimState, Lease
+from ._errors import (CLUSTER_UNAVAILABLE, LOCKS_PAUSED, STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
+                      code_of, is_transient, reason_of, rejected, unavailable)
+from ._lease_state import Claim, ClaimState, Lease
 from ._model import Json
 from ._nesting import inherited_leases, inherited_lock
 from ._outer_claim import OuterClaim
 from ._terms import locks_of
-from ._transport import MIN_ATTEMPT_TIME, UNKNOWN_METHOD
+from ._transport import MIN_ATTEMPT_TIME
 from ._values import milliseconds
 from ._waiting import Backoff, Signal
 
-_HEARTBEAT = 1
 _MAX_ENQUEUE_TIME = 5  # A hung member must not delay a wait for half of a long timeout.
 _WAIT_MARGIN = 0.5  # The cluster's clock can lag during an election.
 
@@ -36,7 +35,7 @@ def withdraw(core: Core, claim: Claim) -> None:
     if claim.state is ClaimState.NEW:
         core.leases.revoke(claim.lease)
     else:
-        request = {"lock": claim.lock, "lease": claim.lease.id, "attempt": claim.attempt, **claim.order}
+        request = {"lock": claim.lock, "lease": claim.lease.id, "attempt": claim.attempt, "sequence": claim.sequence}
         core.leases.revoke(claim.lease, lambda send: send("locks/cancel", request))
 
 
@@ -165,7 +164,7 @@ class Acquisition:
         except RejectedError as error:
             if error.code == "lock_held":
                 claim.token = 0  # Another holder has the run, so this grant has used up nothing.
-            elif is_transient(error) or error.code in {"not_holder", "lock_not_found", *UNSUPPORTED_CODES}:
+            elif is_transient(error) or error.code in ("not_holder", "lock_not_found"):
                 claim.state = ClaimState.LOST
             raise
         claim.run_token = token
@@ -174,17 +173,12 @@ class Acquisition:
         """Prepares the next attempt. Returns False if the error ends the acquisition."""
         claim, transport, code = self._claim, self._core.transport, code_of(error)
         if claim:
-            is_unsupported = bool(claim.order) and code in UNSUPPORTED_CODES  # A restore has lowered the level.
             # A rotated token can belong to another user than a reused lease does.
             is_foreign = code == "permission_denied" and claim.lease.login != transport.login.current
             is_reused = claim.lease.sequence > 1
-            if (claim.state is ClaimState.LOST or code == "lease_not_found"
-                    or (is_reused and (is_unsupported or is_foreign))):
+            if claim.state is ClaimState.LOST or code == "lease_not_found" or (is_reused and is_foreign):
                 self._may_have_lost_grant |= self._may_have_claim()
                 self._withdraw()
-                return True
-            if is_unsupported:
-                claim.order, claim.defers_run, claim.lease.level = {}, False, 0
                 return True
         return is_transient(error) or (self._progress is _Progress.QUEUED and transport.login.awaits_secret(error))
 
@@ -241,11 +235,10 @@ class Acquisition:
                 response = await self._send(claim, end)
             finally:
                 claims.admission.release()
-            token = _read_grant(claim, response) if response else 0
-            if response and not token:
+            if not (token := _read_grant(claim, response)):
                 self._queued(claim)
                 token = await claims.wait(waiter, int(response["revision"]), end)
-            claim.granted(token or await self._wait_on_own_stream(claim, end))
+            claim.granted(token)
         except RejectedError:
             if self._claim and self._claim.state is ClaimState.REQUESTED and not had_claim:
                 self._claim.state = ClaimState.NEW
@@ -264,13 +257,9 @@ class Acquisition:
             deadline = max(deadline, core.transport.outage.last_success + core.options.timeout)
             lease = await core.leases.grant(self._ttl, deadline, end)
             self._advance(_Progress.REACHED_CLUSTER)
-        if "atMostMs" in self._terms and lease.level < SPARE_LEVEL:
-            core.leases.revoke(lease)
-            raise rejected("not_enabled", f"a maximum hold time needs feature level {SPARE_LEVEL}: "
-                                          "upgrade the cluster, or omit at_most")
         lease.on_change = self._changed.notify
         lease.claim = Claim(self._terms, lease, core.claims.group)
-        lease.claim.defers_run = "once" in self._terms and self._may_queue and lease.level >= SPARE_LEVEL
+        lease.claim.defers_run = "once" in self._terms and self._may_queue
         return lease.claim
 
     def _queued(self, claim: Claim) -> None:
@@ -284,40 +273,17 @@ class Acquisition:
         claim.queued()
 
     def _body(self, claim: Claim) -> Json:
-        acquire: Json = {**self._terms, "lease": claim.lease.id, "attempt": claim.attempt, **claim.order}
-        if claim.order:
-            fields = {"inside": self._inside, "around": self._around, "deferRun": claim.defers_run}
-            acquire |= {name: value for name, value in fields.items() if value}
+        acquire: Json = {**self._terms, "lease": claim.lease.id, "attempt": claim.attempt, "sequence": claim.sequence}
+        fields = {"inside": self._inside, "around": self._around, "deferRun": claim.defers_run}
+        acquire |= {name: value for name, value in fields.items() if value}
         if self._may_queue:
             acquire["queue"] = True
         if self._may_queue and self._wait < math.inf:
             acquire["waitMs"] = max(1, milliseconds(self._wait_end - now()))
         return {"acquire": acquire}
 
-    async def _send(self, claim: Claim, end: float) -> Json | None:
-        """Returns when the claim is granted or queued. Returns None if the cluster does not support locks/enqueue."""
-        if self._may_queue and not self._core.claims.can_enqueue():
-            return None
+    async def _send(self, claim: Claim, end: float) -> Json:
+        """Returns when the claim is granted or queued."""
         transport, method = self._core.transport, "locks/enqueue" if self._may_queue else "locks/acquire"
-        try:
-            return await transport.queued_attempt(method, self._body(claim), min(end, transport.deadline()),
-                                                  _MAX_ENQUEUE_TIME if self._may_queue else math.inf)
-        except RejectedError as error:
-            if claim.order or not self._may_queue or (error.code != "not_enabled" and error.reason != UNKNOWN_METHOD):
-                raise
-            self._core.claims.fall_back()
-            return None
-
-    async def _wait_on_own_stream(self, claim: Claim, end: float) -> int:
-        token = 0
-
-        def on_event(name: str, event: Json, _size: int) -> bool:
-            nonlocal token
-            if name == "queued":
-                self._queued(claim)
-            elif name == "granted":
-                token = _read_grant(claim, event)
-            return name == "granted"
-
-        await self._core.transport.stream("streams/acquire", self._body(claim), _HEARTBEAT, on_event, deadline=end)
-        return token
+        return await transport.queued_attempt(method, self._body(claim), min(end, transport.deadline()),
+                                              _MAX_ENQUEUE_TIME if self._may_queue else math.inf)

@@ -4,8 +4,7 @@ from __future__ import annotations
 import asyncio
 import secrets
 
-from ._clock import now
-from ._errors import HoldfastError, UnknownOutcomeError, is_transient
+from ._errors import HoldfastError, RejectedError, UnknownOutcomeError, is_transient, rejected
 from ._lease_state import Claim
 from ._model import Json
 from ._runtime import Runtime
@@ -15,7 +14,6 @@ from ._waiting import Signal, Slots, Timer
 
 _Key = tuple[str, int, int]  # lock, lease and attempt
 _LINGER_TIME = 30
-_FALLBACK_TIME = 30
 
 
 class Waiter:
@@ -56,17 +54,9 @@ class Claims(Watcher):
         self._queued = 0
         self._snapshot: dict[_Key, Json] = {}
         self._snapshot_revision = 0
-        self._fallback_end = 0.0
         self._login = ""  # the token with which the watch was started
-        self._task: asyncio.Task[None] | None = None
+        self._task: asyncio.Task[HoldfastError] | None = None
         self._linger_timer = Timer(self._stop_if_idle)
-
-    def can_enqueue(self) -> bool:
-        return now() >= self._fallback_end
-
-    def fall_back(self) -> None:
-        """Makes the requests use streams/acquire for a while."""
-        self._fallback_end = now() + _FALLBACK_TIME
 
     def add(self, claim: Claim) -> Waiter:
         """Must precede the request, because an event can arrive before the response."""
@@ -78,7 +68,7 @@ class Claims(Watcher):
         del self._waiters[waiter.key]
 
     async def wait(self, waiter: Waiter, revision: int, deadline: float) -> int:
-        """Returns the token of a claim that was queued at `revision`, or 0 if the claims cannot be watched."""
+        """Returns the token of a claim that was queued at `revision`. Raises the error of a rejected watch."""
         if self._login != self._transport.login.current:  # A watch reports only what its own user may see.
             self._login = self._transport.login.current
             self._streams.suspend(self)
@@ -91,14 +81,18 @@ class Claims(Watcher):
             self._queued -= 1
             if not self._queued:
                 self._linger_timer.set(_LINGER_TIME)
-        return waiter.token_since(revision)
+        if token := waiter.token_since(revision):
+            return token
+        error = task.result()
+        assert isinstance(error, RejectedError)  # The watch recovers from every other error.
+        raise rejected(error.code, f"cannot watch the queued lock request: {error.message}")
 
-    async def _watch(self) -> None:
-        await self._streams.run(self)
+    async def _watch(self) -> HoldfastError:
+        error = await self._streams.run(self)
         self._task = None
-        self.fall_back()
         for waiter in self._waiters.values():
             waiter.changed.notify()
+        return error
 
     def _stop_if_idle(self) -> None:
         if self._task and not self._queued:

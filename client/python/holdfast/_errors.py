@@ -47,9 +47,9 @@ _CLASSES = {"invalid_argument": InvalidArgumentError, "lock_held": LockBusyError
             "wait_timed_out": LockBusyError}
 _TEMPORARY = {"unavailable", "not_leader", "not_committed", "stopping", "overloaded", "session_window_full"}
 AUTH_CODES = {"not_logged_in", "invalid_token", "wrong_password", "permission_denied"}
-UNSUPPORTED_CODES = {"not_enabled", "invalid_argument"}  # for a field above the cluster's feature level
 LOCKS_PAUSED = "locks_paused"  # the reason while a restored cluster grants no locks
 CLUSTER_UNAVAILABLE = "cluster_unavailable"  # the reason if the cluster has not reported the end of a wait
+SESSION_EXPIRED = "session_expired"  # the reason if the missing lease is the session of the write
 HISTORY_CODES = {"compacted", "history_changed"}
 # Any other rejection proves nothing about an earlier attempt of the same write.
 STATE_MACHINE_CODES = {"key_not_found", "revision_mismatch", "lease_not_found", "lock_held", "lease_exists",

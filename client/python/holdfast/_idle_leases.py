@@ -44,11 +44,10 @@ class IdleLeases:
             if outlasts_release and now() - queue[-1].since > _IDLE_TIME:
                 break
             lease = queue.pop().lease
-            if (lease.safe_for() > lease.ttl / 2 and lease.login == login
-                    and lease.is_ordered and lease.sequence < _MAX_ACQUISITIONS):
+            if lease.safe_for() > lease.ttl / 2 and lease.login == login and lease.sequence < _MAX_ACQUISITIONS:
                 lease.finished_attempt = 0
                 return lease
-            self._give_up(lease, not queue and bool(lease.finished_attempt))
+            self._give_up(lease, not queue)
         return None
 
     def clear(self) -> None:
@@ -59,7 +58,7 @@ class IdleLeases:
 
     def _spares(self) -> set[Lease]:
         newest = sorted((queue[-1] for queue in self._by_ttl.values() if queue), key=lambda idle: idle.since)
-        return {lease for lease, _ in newest[-_MAX_SPARES:] if lease.finished_attempt}
+        return {lease for lease, _ in newest[-_MAX_SPARES:]}
 
     def _expire(self) -> None:
         spares = self._spares()

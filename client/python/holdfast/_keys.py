@@ -16,7 +16,6 @@ from ._options import Path
 from ._runtime import Loop
 from ._settings import Prefixes, Scope, Snapshot, StoredValue, quoted
 from ._subscription import Feed, View
-from ._transport import UNKNOWN_METHOD
 from ._values import seconds
 from ._waiting import Backoff
 
@@ -85,7 +84,7 @@ async def _put_expiring(core: Core, fields: Json, ttl: float, deadline: float) -
         core.leases.stop_renewing(lease)
         request = {"put": {**fields, "lease": lease.id}}
         try:
-            return int((await core.writer.write("config/put", request, deadline, names_lease=True))["revision"])
+            return int((await core.writer.write("config/put", request, deadline))["revision"])
         except RejectedError as error:
             core.leases.revoke(lease)
             if error.code != "lease_not_found":
@@ -225,12 +224,7 @@ class KeyView(View[Snapshot]):
         if last is None or not (kept := [prefix for prefix in empty if last._under(prefix)]):
             return read
         seen = (last if self._copy is None else self._copy)._seen
-        try:
-            history = await self.core.transport.call("cluster/compareHistory", {"seen": seen})
-        except RejectedError as error:
-            if error.reason != UNKNOWN_METHOD:
-                raise
-            history = {"lost": False, "restored": False}
+        history = await self.core.transport.call("cluster/compareHistory", {"seen": seen})
         # Without an epoch, the loss shows only until the new history reaches the revision.
         if not (history["lost"] or (self._withheld is not None and not seen["epoch"] and not history["restored"])):
             return read

@@ -10,23 +10,16 @@ from ._model import Json
 from ._terms import locks_of
 
 _SAFE_FRACTION = 0.9
-_ORDER_LEVEL = 12  # the feature level that introduces `sequence`, `claims` and `reason`
-SPARE_LEVEL = 13  # the feature level that introduces `finished`, `deferRun` and `atMostMs`
-
-
-def level_of(response: Json) -> int:
-    return int(response.get("featureLevel", 0))
 
 
 class Lease:
-    def __init__(self, lease_id: int, ttl: float, sent: float, login: str, level: int) -> None:
+    def __init__(self, lease_id: int, ttl: float, sent: float, login: str) -> None:
         self.id = lease_id
         self.ttl = ttl
         self.login = login  # the access token at the time of the grant
-        self.level = level  # the cluster's feature level
         self.sequence = 0  # counts the acquisitions, or the requests of a registration
         self.claim: Claim | None = None
-        self.finished_attempt = 0  # of the last claim, while the lease is idle and can become a spare
+        self.finished_attempt = 0  # of the last claim, while the lease is idle
         self.pins = 0  # the pending requests that are nested in this lease
         self.has_ended = False
         self.on_change: Callable[[], None] = lambda: None  # called after a renewal, a lapse and the end
@@ -39,10 +32,6 @@ class Lease:
         self.due = sent + ttl / 3  # infinite until the newest attempt has a result or is late
         self.failures = 0  # failed or late attempts in a row
         self._has_lapsed = False
-
-    @property
-    def is_ordered(self) -> bool:
-        return self.level >= _ORDER_LEVEL
 
     @property
     def guards_lock(self) -> bool:
@@ -68,21 +57,17 @@ class Lease:
         first = min(max(self.ttl / 20, 0.005), 0.25)
         return first if self.guards_lock else min(first * (1 << min(self.failures, 20)), self.ttl / 6)
 
-    def next_order(self) -> Json:
-        """Returns the field that orders a new request after all earlier requests of this lease."""
+    def next_sequence(self) -> int:
+        """Returns the number that orders a new request after all earlier requests of this lease."""
         self.sequence += 1
-        return {"sequence": self.sequence} if self.is_ordered else {}
-
-    def reason_field(self, reason: Json | None) -> Json:
-        """`Transport.call` repeats a request without this field if the cluster rejects the field."""
-        return {"reason": reason} if reason and self.is_ordered else {}
+        return self.sequence
 
     def belief(self) -> Json:
         """Returns the lease's entry in the `claims` of a renewal."""
         claim = self.claim
         if self.finished_attempt:
             return {"attempt": self.finished_attempt, "finished": True}
-        if not claim or not self.is_ordered or claim.state is ClaimState.RELEASING:
+        if not claim or claim.state is ClaimState.RELEASING:
             return {}
         if claim.state is not ClaimState.HELD:
             return {"attempt": claim.attempt}
@@ -116,9 +101,8 @@ class Claim:
         self.lock: str = terms["lock"]
         self.locks = locks_of(terms)
         self.lease = lease
-        # Fixed even if the feature level rises, because a first `sequence` would cancel the existing claim.
-        self.order = lease.next_order()
-        self.attempt = group << 32 | lease.sequence
+        self.sequence = lease.next_sequence()
+        self.attempt = group << 32 | self.sequence
         self.state = ClaimState.NEW
         self.token = 0  # of the last grant, even if that grant was discarded
         self.accept_by = math.inf  # when a grant that the application has not received is given back

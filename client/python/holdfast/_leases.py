@@ -6,19 +6,20 @@ import contextlib
 import math
 import random
 from collections.abc import Awaitable, Callable
-from functools import partial
 
 from ._clock import now
-from ._errors import UNSUPPORTED_CODES, HoldfastError, RejectedError, code_of, unavailable
+from ._errors import HoldfastError, rejected, unavailable
 from ._idle_leases import IdleLeases
-from ._lease_state import SPARE_LEVEL, Claim, ClaimState, Lease, level_of
+from ._lease_state import Claim, ClaimState, Lease
 from ._members import Loan
 from ._model import Json
+from ._reasons import reason_field
 from ._runtime import AtClose, Runtime
 from ._transport import Transport
 from ._values import milliseconds
 from ._waiting import Backoff, Timer
 
+_REQUIRED_LEVEL = 14
 _MAX_BATCH = 10_000
 # Timers stop while the machine is suspended, so a timer must not be long if a loss is to be reported soon.
 MAX_TIMER = 0.25
@@ -27,18 +28,6 @@ _MAX_RENEWAL_TIME = 30
 _LATE_GRANT_TIME = 2
 _SPARE_CLOSE_TIME = 0.25
 Send = Callable[[str, Json], Awaitable[Json]]  # takes a method and a request
-
-
-async def send_in_order(lease: Lease, send: Callable[[Json], Awaitable[Json]], request: Json) -> Json:
-    """Repeats the request without its `sequence` if a restore has lowered the feature level."""
-    try:
-        return await send(request)
-    except RejectedError as error:
-        if "sequence" not in request or error.code not in UNSUPPORTED_CODES:
-            raise
-    result = await send({name: value for name, value in request.items() if name not in ("sequence", "reason")})
-    lease.level = 0  # only now, because another field may have been invalid
-    return result
 
 
 class Leases:
@@ -67,8 +56,11 @@ class Leases:
     async def _grant(self, ttl: float, deadline: float, backoff: Backoff | None) -> Lease:
         sent = now()
         granted = await self._transport.call("leases/grant", {"ttlMs": milliseconds(ttl)}, deadline, backoff=backoff)
-        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent, self._transport.login.current,
-                      level_of(granted))
+        lease = Lease(int(granted["lease"]), int(granted["ttlMs"]) / 1000, sent, self._transport.login.current)
+        if int(granted.get("featureLevel", 0)) < _REQUIRED_LEVEL:
+            self.revoke(lease)
+            raise rejected("not_enabled", f"the cluster is below feature level {_REQUIRED_LEVEL}, which this SDK needs; "
+                                          "upgrade all members to 0.8.0 or later, and run them without --hold-feature-level")
         self._leases.add(lease)
         self._transport.members.start_renewals()
         self._wake_at(lease.due)
@@ -106,15 +98,14 @@ class Leases:
         deadline = max(now() + lease.ttl, self._transport.deadline())
 
         async def send(method: str, request: Json) -> Json:
-            call = partial(self._transport.call, method, deadline=deadline, attempt_limit=min(lease.ttl / 2, 2))
-            return await send_in_order(lease, call, request)
+            return await self._transport.call(method, request, deadline, attempt_limit=min(lease.ttl / 2, 2))
 
         async def clean_up() -> None:
             if first:
                 with contextlib.suppress(HoldfastError):
                     await first(send)
             # After a failure, the lease expires.
-            await send("leases/revoke", {"lease": lease.id, **lease.reason_field(reason)})
+            await send("leases/revoke", {"lease": lease.id, **reason_field(reason)})
 
         self.stop_renewing(lease)
         if not lease.has_ended:
@@ -123,12 +114,11 @@ class Leases:
     def keep_idle(self, claim: Claim) -> None:
         """Keeps the lease for the next lock request. The cluster must have confirmed the end of the claim."""
         lease = claim.lease
-        # Without a sequence number, a late copy of the request could revive the claim. With a pin, a pending request
-        # would be nested in the next hold.
-        if not claim.order or lease.pins or lease not in self._leases or self._is_closed:
+        # With a pin, a pending request would be nested in the next hold.
+        if lease.pins or lease not in self._leases or self._is_closed:
             return self.revoke(lease)
         lease.claim, lease.on_change = None, lambda: None
-        lease.finished_attempt = claim.attempt if lease.level >= SPARE_LEVEL else 0
+        lease.finished_attempt = claim.attempt
         self._idle.add(lease)
 
     def take_idle(self, ttl: float, outlasts_release: bool) -> Lease | None:
@@ -160,10 +150,8 @@ class Leases:
         for lease in [one for one in self._leases if one.guards_lock and not one.safe_for()]:
             self.stop_renewing(lease)
             lease.on_change()
-        for lease in [one for one in self._leases if one.finished_attempt]:
-            # A cluster that ignores `finished` would extend a claim that a restore has revived.
-            if lease.level < SPARE_LEVEL or not lease.safe_for():
-                self._give_up(lease, is_spare=True)
+        for lease in [one for one in self._leases if one.finished_attempt and not one.safe_for()]:
+            self._give_up(lease, is_spare=True)
         time = now()
         if any(lease.due <= time for lease in self._leases):
             batch = [lease for lease in self._leases if lease.due <= time + lease.ttl / 6][:_MAX_BATCH]
@@ -203,15 +191,10 @@ class Leases:
             for index, lease in enumerate(batch):
                 if lease in self._leases:
                     self._apply(lease, sent, beliefs[index], result, index)
-        except HoldfastError as error:
-            if "claims" in request and code_of(error) in UNSUPPORTED_CODES:  # A restore has lowered the level.
-                for lease in batch:
-                    lease.level = 0
-                pause = 0
-            else:
-                timer.cancel()
-                lapse = now() + min((lease.safe_for() for lease in batch if lease.guards_lock), default=math.inf)
-                pause -= await self._transport.search.wait(lapse - pause)
+        except HoldfastError:
+            timer.cancel()
+            lapse = now() + min((lease.safe_for() for lease in batch if lease.guards_lock), default=math.inf)
+            pause -= await self._transport.search.wait(lapse - pause)
         finally:
             timer.cancel()
             self._retry(batch, sent, pause)
@@ -246,7 +229,7 @@ class Leases:
             self._schedule(lease, now())
         elif sent > lease.renewed and (lease.safe_for() or not lease.guards_lock):
             self._transport.members.round_trip = now() - sent
-            lease.renewed, lease.ttl, lease.level = sent, ttl, level_of(result)
+            lease.renewed, lease.ttl = sent, ttl
             lease.instances, lease.stored_sequence = (int(result[name][index]) if result.get(name) else None
                                                       for name in ("instances", "sequences"))
             # A response supersedes the retries of its attempt, but not a newer regular attempt.

@@ -16,7 +16,7 @@ from ._leases import Send
 from ._model import Json, TransactionResult, transaction_result
 from ._nesting import Ownership, disown, enclosing_claims, find_own_hold
 from ._outer_claim import OuterClaim
-from ._reasons import LOST_CONTACT
+from ._reasons import LOST_CONTACT, reason_field
 from ._runtime import AtClose, Loop, Notifier
 from ._terms import check_reentry, locks_of
 from ._transport import Write
@@ -316,7 +316,7 @@ class Hold(Resource):
             token = (await send("locks/downgrade", _downgrade(claim)))["token"] if claim.is_downgrading else claim.token
             await send("locks/release", {**request, "token": token})
 
-        request: Json = {"lock": claim.lock, "successor": self._successor, **claim.lease.reason_field(self.failure)}
+        request: Json = {"lock": claim.lock, "successor": self._successor, **reason_field(self.failure)}
         write, must_repeat, is_confirmed = Write(), False, False
         try:
             await self._finish_downgrade(claim, deadline)

@@ -96,7 +96,7 @@ class Login:
                 if not self._wrong:
                     self._runtime.warn(f"the cluster rejected the login of user {self._options.user!r}: {error}")
                 self._wrong = (sent, now() + _WRONG_PASSWORD_PAUSE, copy.copy(error))
-            if code_of(error) not in ("auth_off", "not_enabled"):
+            if code_of(error) != "auth_off":
                 return copy.copy(error)  # without the traceback, whose frames contain the password
             self._anonymous_until = now() + _AUTH_OFF_PAUSE
         return None

@@ -22,7 +22,7 @@ class OuterClaim(Claim):
     """Another process owns the token and the lease, so this client must never release, renew or revoke them."""
 
     def __init__(self, core: Core, terms: Json, grant: Json) -> None:
-        super().__init__(terms, Lease(int(grant["outerLease"]), 0, sent=-math.inf, login="", level=0), group=0)
+        super().__init__(terms, Lease(int(grant["outerLease"]), 0, sent=-math.inf, login=""), group=0)
         self.token, self.lease.claim = int(grant["token"]), self
         self._core = core
         self._watches = [HolderWatch(core, lock, self._on_holders) for lock in self.locks]

@@ -9,6 +9,10 @@ LOST_CONTACT: Json = {"kind": "lostContact"}
 _MAX_TEXT = 200
 
 
+def reason_field(reason: Json | None) -> Json:
+    return {"reason": reason} if reason else {}
+
+
 def failed(text: object) -> Json:
     """An exception in place of the text contributes only its type, because its message may contain secrets."""
     text = type(text).__name__ if isinstance(text, BaseException) else str(text)

@@ -5,7 +5,6 @@ import asyncio
 import contextlib
 import dataclasses
 from collections.abc import Callable, Iterable
-from functools import partial
 
 from ._cache import CacheFile
 from ._clock import now
@@ -13,10 +12,10 @@ from ._core import Core, Resource
 from ._errors import (HoldfastError, RejectedError, UnknownOutcomeError, code_of, invalid, is_transient, rejected,
                       unavailable)
 from ._lease_state import Lease
-from ._leases import send_in_order
 from ._members import FIRST_EVENT_TIMEOUT
 from ._model import Health, Instance, Json, instance_from
 from ._options import Path
+from ._reasons import reason_field
 from ._rotation import Rotation
 from ._runtime import AtClose, Loop, Notifier
 from ._subscription import View
@@ -66,7 +65,7 @@ class Registrar(Resource):
         self._wanted = self._stored = _health(health, "")  # compared by identity, because each mark counts
         self._refusal: tuple[Json, RejectedError] | None = None
         self._revision = 0
-        self._sequence = 0  # of the last request that has succeeded, or 0 if that request had none
+        self._sequence = 0  # of the last request that has succeeded
         self._checked = 0.0  # Only a renewal that was sent later shows that the instance is missing or outdated.
         self._may_be_registered = False
         self._is_unsettled = False  # The last registration has neither succeeded nor been rejected.
@@ -121,16 +120,14 @@ class Registrar(Resource):
 
     def _rejects_update(self, error: RejectedError) -> bool:
         """False if the registration will be repeated with the same properties, or has ended."""
-        is_old_member = error.code == "not_enabled" and self._revision and not self._is_shared
-        return not (is_transient(error) or is_old_member or error.code in ("lease_not_found", "instance_not_found"))
+        return not (is_transient(error) or error.code in ("lease_not_found", "instance_not_found"))
 
     async def _send(self, method: str, request: Json, deadline: float | None = None,
                     backoff: Backoff | None = None) -> Json:
         assert self.lease
-        order = self.lease.next_order()
-        call = partial(self.core.transport.call, method, deadline=deadline, write=Write(), backoff=backoff)
-        result = await send_in_order(self.lease, call, request | order)
-        self._sequence, self._checked = order.get("sequence", 0) if self.lease.is_ordered else 0, now()
+        sequence = self.lease.next_sequence()
+        result = await self.core.transport.call(method, request | {"sequence": sequence}, deadline, Write(), backoff=backoff)
+        self._sequence, self._checked = sequence, now()
         return result
 
     async def _register_again(self, is_lost: bool) -> None:
@@ -147,10 +144,9 @@ class Registrar(Resource):
         return not lease or lease.has_ended or (lease.instances == 0 and lease.renewed > self._checked)
 
     def _is_outdated(self) -> bool:
-        """True after a restore, and after an upgrade, because only a sequence number can reveal a later restore."""
+        """True after a restore."""
         lease = self.lease
-        return (lease is not None and lease.renewed > self._checked
-                and (lease.stored_sequence or 0) < max(self._sequence, 1 if lease.is_ordered else 0))
+        return lease is not None and lease.renewed > self._checked and (lease.stored_sequence or 0) < self._sequence
 
     def _must_register(self) -> bool:
         return self._is_unsettled or self._update is not None or self._is_missing() or self._is_outdated()
@@ -189,9 +185,6 @@ class Registrar(Resource):
         self._is_unsettled = False
         if error.code == "lease_not_found" and self.lease:
             return self.core.leases.end(self.lease)
-        if error.code == "not_enabled" and not self._is_shared:
-            self._revision = 0
-            return
         if error.code == "not_holder":  # Another process has the ID. Try again after the next renewal.
             self._checked = now()
         elif error.code == "instance_not_found":  # An operator has deregistered the instance.
@@ -261,12 +254,11 @@ class Registrar(Resource):
 
     async def _deregister(self, lease: Lease, deadline: float | None) -> None:
         """An instance that disappears only with its lease counts as lost, and may keep receiving traffic."""
-        request = {**self._names, "lease": lease.id, **lease.next_order(), **lease.reason_field(self.failure)}
+        request = {**self._names, "lease": lease.id, "sequence": lease.next_sequence(), **reason_field(self.failure)}
         must_repeat = False
         try:
             if self._may_be_registered:
-                call = partial(self.core.transport.call, "registry/deregister", deadline=deadline, write=Write())
-                await send_in_order(lease, call, request)
+                await self.core.transport.call("registry/deregister", request, deadline, Write())
         except HoldfastError as error:
             if must_repeat := code_of(error) not in _ABSENT_CODES:
                 raise

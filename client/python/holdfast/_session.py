@@ -1,7 +1,7 @@
 """Numbers the client's writes, so that a repeated write takes effect once."""
 from __future__ import annotations
 
-from ._errors import RejectedError, unavailable
+from ._errors import SESSION_EXPIRED, RejectedError, unavailable
 from ._lease_state import Lease
 from ._leases import Leases
 from ._model import Json
@@ -30,7 +30,7 @@ class Writer:
         self._session: _Session | None = None
         self._granting = Slots(1)
 
-    async def write(self, method: str, request: Json, deadline: float, names_lease: bool = False) -> Json:
+    async def write(self, method: str, request: Json, deadline: float) -> Json:
         while True:
             try:
                 session = await self._current(deadline)
@@ -48,7 +48,7 @@ class Writer:
             try:
                 return await self._transport.call(method, {**request, "call": call}, deadline, Write())
             except RejectedError as error:
-                if error.code != "lease_not_found" or (names_lease and error.reason != "session_expired"):
+                if error.reason != SESSION_EXPIRED:
                     raise
                 self._leases.end(session.lease)
             finally:

@@ -275,9 +275,8 @@ class Streams:
             total += size
 
     async def _read(self, stream: _Stream) -> None:
-        def on_event(name: str, event: Json, size: int) -> bool:
+        def on_event(name: str, event: Json, size: int) -> None:
             self._dispatch(stream, name, event, size)
-            return False
 
         def on_ended(watch_id: str, error: HoldfastError, has_new_login: bool) -> bool:
             if watcher := stream.find(watch_id):
@@ -292,9 +291,8 @@ class Streams:
 
         is_discovery = all(watcher.is_discovery for watcher in stream.live)
         try:
-            await self._transport.stream("streams/watch", {"watches": stream.requests},
-                                         _DISCOVERY_HEARTBEAT if is_discovery else _HEARTBEAT, on_event,
-                                         on_ended=on_ended, anonymous=is_discovery, detour=stream.detour)
+            await self._transport.watch(stream.requests, _DISCOVERY_HEARTBEAT if is_discovery else _HEARTBEAT, on_event, on_ended,
+                                        anonymous=is_discovery, detour=stream.detour)
         except Exception as error:
             self._fail(stream, _watch_error(error))
 

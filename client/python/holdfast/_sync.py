@@ -342,7 +342,7 @@ class Client(BaseClient, Blocking):
         """Reads the keys and keeps the copy current. A slow `on_change` skips to the newest snapshot.
 
         prefix: A prefix, or a list of up to 32 layers, of which a later one overrides an earlier one. With a list, the
-            getters take the name that follows the prefix. Layers need version 0.8.0 on all members.
+            getters take the name that follows the prefix.
         validate: Converts a snapshot to the application's type, on a separate thread. An exception rejects the
             update, and the last valid settings stay. The snapshot's getters raise ValueError for a malformed value.
         cache_file: Stores the last valid settings, for a start during an outage or after a bad edit.
@@ -366,9 +366,9 @@ class Client(BaseClient, Blocking):
         also: Further locks that are acquired atomically.
         delay: How long the lock stays unavailable after a loss.
         once: The name of a run, which is granted at most once.
-        keep: How long the cluster remembers the run, from 1 s to the default of 30 days. Needs feature level 12.
+        keep: How long the cluster remembers the run, from 1 s to the default of 30 days.
         at_least: How long the lock stays taken after the grant, even if it is released.
-        at_most: The lock is lost after this time, and is free after its release or its lease. Needs feature level 13.
+        at_most: The lock is lost after this time, and is free after its release or its lease.
         reentrant: If this thread or task holds the lock, share that hold and its token. The last release frees it.
         outlast_outages: Keep trying for `wait` instead of `timeout` if no member responds.
         on_lost: Called when the work must stop.
@@ -433,7 +433,7 @@ class Client(BaseClient, Blocking):
         client. The job has then not run here, and may never run.
 
         wait: The longest wait for an earlier run that still holds the lock, after which LockBusyError is raised.
-        keep: How long the cluster remembers the run, from 1 s to the default of 30 days. Needs feature level 12.
+        keep: How long the cluster remembers the run, from 1 s to the default of 30 days.
         at_most, outlast_outages: The same as in `lock()`.
         raise_if_lost: Raise LockLostError instead of returning "ran" if the lock was lost during the job.
         """

@@ -22,28 +22,20 @@ def lock_terms(shared: bool, permits: int | None, also: Iterable[str], delay: fl
              "atMostMs": None if at_most is None else milliseconds(seconds("at_most", at_most, minimum=0.001)),
              "keepMs": None if keep is None else milliseconds(seconds("keep", keep, minimum=1))}
     terms = {name: value for name, value in terms.items() if value}
-    mode = "permit" if permits else "shared" if shared else "exclusive"
-    # An old member would ignore these terms, but rejects the two special modes.
-    if "atLeastMs" in terms:
-        return {**terms, "mode": "withMinimumHold", "actualMode": mode}
-    return {**terms, "mode": "exclusiveOnTerms" if terms and mode == "exclusive" else mode}
+    return {**terms, "mode": "permit" if permits else "shared" if shared else "exclusive"}
 
 
 def locks_of(terms: Json) -> list[str]:
     return [terms["lock"], *terms.get("also", ())]
 
 
-def _mode(terms: Json) -> str:
-    return str(terms.get("actualMode", terms["mode"])).removesuffix("OnTerms")
-
-
 def check_reentry(held: Json, is_downgraded: bool, wanted: Json) -> None:
     """Rejects a request that needs more than the hold has. Waiting for the rest would deadlock."""
-    mode = "shared" if is_downgraded else _mode(held)
+    mode = "shared" if is_downgraded else held["mode"]
     if missing := [lock for lock in locks_of(wanted) if lock not in locks_of(held)]:
         problem = f"does not include the lock {missing[0]!r}"
-    elif _mode(wanted) != mode and (mode, _mode(wanted)) != ("exclusive", "shared"):
-        problem = f"has the mode {mode}, not {_mode(wanted)}"
+    elif wanted["mode"] != mode and (mode, wanted["mode"]) != ("exclusive", "shared"):
+        problem = f"has the mode {mode}, not {wanted['mode']}"
     elif wanted.get("permits") != held.get("permits"):
         problem = f"has {held['permits']} permits, not {wanted['permits']}"
     elif wanted.get("delayMs", 0) > held.get("delayMs", 0):

@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from ._clock import now
 from ._connection import Connection
-from ._errors import (LOCKS_PAUSED, STATE_MACHINE_CODES, UNSUPPORTED_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
+from ._errors import (LOCKS_PAUSED, SESSION_EXPIRED, STATE_MACHINE_CODES, HoldfastError, RejectedError, UnknownOutcomeError,
                       code_of, invalid, is_transient, reason_of, rejected, unavailable)
 from ._login import Login
 from ._members import FIRST_EVENT_TIMEOUT, Loan, Members, SilentStreamError, Use
@@ -26,9 +26,7 @@ T = TypeVar("T")
 MAX_CONCURRENT_CALLS = 64
 _RESERVED_CALLS = 8
 _URGENT_METHODS = {"locks/release", "locks/cancel", "leases/revoke", "leases/keepAlive", "registry/deregister"}
-# Reasons that the client derives from the HTTP status.
-BAD_REQUEST = "bad_request"
-UNKNOWN_METHOD = "unknown_method"
+BAD_REQUEST = "bad_request"  # a reason that the client derives from the HTTP status
 _HEALTHY_TIME = 1  # A stream that has had a leader for this time ends the search for a better member.
 _PROBE_TIMEOUT = 0.25  # for the member
 _PROBE_LIMIT = 1  # for the client
@@ -96,11 +94,8 @@ async def _start(connection: Connection, method: str, body: bytes, token: str, d
         message = f"the response has status {status} and does not come from Holdfast"
         raise rejected("unavailable", message, reason=BAD_REQUEST) if is_bad_watch else ConnectionError(message)
     error = error_from(_decode(content), status)
-    if isinstance(error, RejectedError):
-        if is_bad_watch:
-            error.reason = BAD_REQUEST
-        elif status == 404 and error.code == "invalid_argument":
-            error.reason = UNKNOWN_METHOD
+    if isinstance(error, RejectedError) and is_bad_watch:
+        error.reason = BAD_REQUEST
     raise error
 
 
@@ -146,14 +141,10 @@ class Transport:
                     if not write.is_repeatable:
                         raise
             except RejectedError as error:
-                if "reason" in request and error.code in UNSUPPORTED_CODES:  # A reason must never keep a lock held.
-                    request = {name: value for name, value in request.items() if name != "reason"}
-                    continue
                 failure = error
                 is_ambiguous = write and write.is_ambiguous
                 if not is_transient(error) and not (is_ambiguous and error.code in ("disk_full", "limit_exceeded")):
-                    has_expired = error.code == "lease_not_found" and "call" in request
-                    if is_ambiguous and (has_expired or error.code not in STATE_MACHINE_CODES):
+                    if is_ambiguous and (error.reason == SESSION_EXPIRED or error.code not in STATE_MACHINE_CODES):
                         raise UnknownOutcomeError(f"a response was lost, and the retry failed: {error}") from None
                     raise
             if cause is None or now() < deadline:  # An attempt that the deadline cut short hides the real cause.
@@ -215,27 +206,25 @@ class Transport:
 
         return await self._authenticated(exchange, now() + limit, False, Use.RENEWAL, on_loan)
 
-    async def stream(self, method: str, request: Json, heartbeat: float,
-                     on_event: Callable[[str, Json, int], bool], *,
-                     on_ended: Callable[[str, HoldfastError, bool], bool] | None = None,
-                     deadline: float = math.inf, anonymous: bool = False, detour: int = 0) -> None:
-        """Makes one attempt. Passes each event's name, data and size to `on_event`, until that returns True.
+    async def watch(self, watches: list[Json], heartbeat: float, on_event: Callable[[str, Json, int], None],
+                    on_ended: Callable[[str, HoldfastError, bool], bool], anonymous: bool, detour: int) -> None:
+        """Makes one attempt at streams/watch. Passes each event's name, data and size to `on_event`, until an error.
 
         `on_ended` receives the ID and the error of a watch that has ended, and whether a new token can help.
         It returns True if no watch is left.
         """
-        body = _encode({**request, "heartbeatMs": milliseconds(heartbeat)}, self._options.timeout)
+        body = _encode({"watches": watches, "heartbeatMs": milliseconds(heartbeat)}, self._options.timeout)
 
         async def exchange(loan: Loan, token: str) -> None:
             connection, has_leader, is_proven = loan.connection, True, False
             interval = heartbeat  # A member with many streams chooses a longer interval.
 
             def silence_limit() -> float:
-                return min(deadline, now() + 3 * interval)
+                return now() + 3 * interval
 
-            first_event_by = min(deadline, now() + FIRST_EVENT_TIMEOUT + self.members.link_delay)
+            first_event_by = now() + FIRST_EVENT_TIMEOUT + self.members.link_delay
             try:
-                await _start(connection, method, body, token, first_event_by)
+                await _start(connection, "streams/watch", body, token, first_event_by)
                 await connection.await_event(silence_limit)
             except TimeoutError:
                 raise SilentStreamError("no response in time") from None
@@ -246,7 +235,7 @@ class Transport:
                 event = _decode(data)
                 if name == "ended":
                     error = error_from(event, 200)
-                    if not on_ended or "id" not in event:
+                    if "id" not in event:
                         if error._makes_suspect:
                             await _finish_stream(connection)
                         raise error
@@ -274,12 +263,10 @@ class Transport:
                     if not is_proven and now() >= started + _HEALTHY_TIME:
                         is_proven = True
                         self.search.succeeded(loan)
-                if on_event(name, event, len(data)):
-                    break
-            await _finish_stream(connection)
+                on_event(name, event, len(data))
 
         connected_by = self.deadline() + 2 * self.members.link_delay
-        await self._authenticated(exchange, min(deadline, connected_by), anonymous, Use.STREAM, detour=detour)
+        await self._authenticated(exchange, connected_by, anonymous, Use.STREAM, detour=detour)
 
     async def _authenticated(self, exchange: Callable[[Loan, str], Awaitable[T]], deadline: float,
                              anonymous: bool, use: Use, on_loan: Callable[[Loan], None] | None = None, detour: int = 0) -> T:

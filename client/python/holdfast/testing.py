@@ -65,7 +65,7 @@ def _find(binary: Path | None) -> str:
 
 
 def start_server(binary: Path | None = None, *, options: Iterable[str] = ()) -> Server:
-    """Starts `holdfastd --dev` on a free loopback port, and returns when the server is ready. Needs holdfastd 0.6.0.
+    """Starts `holdfastd --dev` on a free loopback port, and returns when the server is ready.
 
     binary: The program or its directory. The default is HOLDFAST_BIN, and then PATH.
     options: Further command line options. The server ignores the HOLDFAST_* variables of this process.
@@ -81,8 +81,7 @@ def start_server(binary: Path | None = None, *, options: Iterable[str] = ()) -> 
     server = Server(process, log.name)
     try:
         if not (endpoint := _read_endpoint(process)):
-            raise RuntimeError(f"{program} --dev did not become ready (holdfast.testing needs holdfastd 0.6.0 or "
-                               f"later):\n{server.log()[-2000:]}")
+            raise RuntimeError(f"{program} --dev did not become ready:\n{server.log()[-2000:]}")
     except BaseException:
         server.close()
         raise

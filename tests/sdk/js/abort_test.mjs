@@ -80,7 +80,7 @@ describeWithMember("AbortSignal", (member) => {
     const controller = new AbortController();
     const endpoint = await serve(test, (request, response) => {
       if (request.url === "/v1/config/put") controller.abort(REASON);
-      else response.end(JSON.stringify({ lease: 7, ttlMs: LONG_TTL_MS }));
+      else response.end(JSON.stringify({ lease: 7, ttlMs: LONG_TTL_MS, featureLevel: 14 }));
     });
     const client = connect(test, endpoint);
     const put = client.put("key", "value", { signal: controller.signal });

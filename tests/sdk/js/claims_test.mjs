@@ -12,19 +12,15 @@ const OPTIONS = { ttlMs: LONG_TTL_MS };
 const claimsOf = (member) => member.received("locks/enqueue").map(({ acquire }) => acquire);
 
 /** Starts a request that the member queues. `later` handles all further locks/enqueue requests. */
-async function startWaiter(test, later, handlers) {
+async function startWaiter(test, later) {
   let count = 0;
   const { client, member } = await connectToFake(test,
-    { ...handlers, "locks/enqueue": (request) => (count++ === 0 ? QUEUED : later(request)) });
+    { "locks/enqueue": (request) => (count++ === 0 ? QUEUED : later(request)) });
   const waiting = client.lock("a", OPTIONS);
   const watch = await member.watch(({ claims }) => claims);
   const report = (revision, claims, flags) => watch.send("claims", { revision, claims, ...flags });
   return { client, member, waiting, watch, report, claim: claimsOf(member)[0] };
 }
-
-const STREAM_GRANTS = {
-  "streams/acquire": (_, response) => response.end('event: granted\ndata: {"token":7}\n\n'),
-};
 
 describe("claims", { timeout: 4 * LIMIT_MS }, () => {
   it("ignores an old grant, and a grant for another attempt, lease or lock", async (test) => {
@@ -72,31 +68,6 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
     assert.deepEqual(claimsOf(member), [claim, claim]);
   });
 
-  it("uses streams/acquire if the claims watch is rejected", async (test) => {
-    const { member, waiting, watch, claim } = await startWaiter(test, assert.fail, STREAM_GRANTS);
-    watch.send("ended", { error: { code: "permission_denied", message: "denied" } });
-    assert.equal((await waiting).token, 7n);
-    assert.deepEqual(member.received("streams/acquire")[0].acquire, claim);
-  });
-
-  it("grants a lease before streams/acquire, so that a request fails in an outage", async (test) => {
-    const { client, member, waiting, watch } = await startWaiter(test, assert.fail, STREAM_GRANTS);
-    watch.send("ended", { error: { code: "permission_denied", message: "denied" } });
-    await (await waiting).release();
-    await client.lock("b", OPTIONS);
-    assert.equal(member.received("leases/grant").length, 2);
-  });
-
-  it("remembers that a member lacks locks/enqueue", async (test) => {
-    const { client, member } = await connectToFake(test, {
-      ...STREAM_GRANTS,
-      "leases/grant": () => ({ lease: 1, ttlMs: LONG_TTL_MS }),
-      "locks/enqueue": (_, response) => reject(response, 404, "invalid_argument"),
-    });
-    for (const name of ["a", "b"]) assert.equal((await client.lock(name, OPTIONS)).token, 7n);
-    assert.equal(claimsOf(member).length, 1);
-  });
-
   it("reuses a lease for another name, out of reach of the released lock", async (test) => {
     const { client, member } = await connectToFake(test);
     const first = await client.lock("a", OPTIONS);
@@ -107,7 +78,8 @@ describe("claims", { timeout: 4 * LIMIT_MS }, () => {
     await loseLock(first);
     assert.deepEqual([first.isSafe(), second.isSafe()], [false, true]);
     await second.release();
-    await until(() => member.received("leases/revoke").length === 1, "the idle lease is revoked");
+    await client.close();
+    await until(() => member.received("leases/revoke").length === 1, "the spare is revoked");
   });
 
   it("reuses a lease with the next sequence number after an ambiguous release", async (test) => {

@@ -33,7 +33,7 @@ describe("connections", { timeout: LIMIT_MS }, () => {
     const args = ["cert", "member", "n1", "127.0.0.1", "--dir", directory];
     await run(join(process.env.HOLDFAST_BIN, "holdfast"), args);
     const [ca, cert, key] = ["ca", "cert", "key"].map((name) => join(directory, "n1", `${name}.pem`));
-    const body = JSON.stringify({ ...NO_KEYS, lease: 1, ttlMs: LONG_TTL_MS, featureLevel: 12, token: 1 });
+    const body = JSON.stringify({ ...NO_KEYS, lease: 1, ttlMs: LONG_TTL_MS, featureLevel: 14, token: 1 });
     const port = await listen(test, createServer({ cert: readFileSync(cert), key: readFileSync(key) },
       (_, response) => response.writeHead(200, { connection: "close" }).end(body)));
     let hello;

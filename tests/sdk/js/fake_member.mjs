@@ -26,8 +26,8 @@ export async function connectToFake(test, handlers = {}, options = {}, addresses
   }
 
   const defaults = {
-    "leases/grant": () => ({ lease: ++leases, ttlMs: LONG_TTL_MS, featureLevel: 12 }),
-    "leases/keepAlive": (request) => ({ ttlMs: request.leases.map(() => LONG_TTL_MS), featureLevel: 12 }),
+    "leases/grant": () => ({ lease: ++leases, ttlMs: LONG_TTL_MS, featureLevel: 14 }),
+    "leases/keepAlive": (request) => ({ ttlMs: request.leases.map(() => LONG_TTL_MS) }),
     "locks/enqueue": () => ({ token: 1, revision: 1 }),
   };
 

@@ -1,9 +1,8 @@
-// The reasons that the conformance suite does not cover: thrown values, requested stops and rejections.
+// The reasons that the conformance suite does not cover: thrown values and requested stops.
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { connectToFake, reject } from "./fake_member.mjs";
+import { connectToFake } from "./fake_member.mjs";
 
-const instance = { id: "a", address: "127.0.0.1", port: 80 };
 const failed = (text) => ({ kind: "failed", text });
 
 it("withLock reports the type of an error, but not a requested stop", async (test) => {
@@ -30,28 +29,4 @@ it("withLock reports the type of an error, but not a requested stop", async (tes
     assert.equal(outcome.reason, error);
     assert.deepEqual(member.received("locks/release").at(-1).reason, reason);
   }
-});
-
-it("a release is repeated without a rejected reason, also after an ambiguous attempt", async (test) => {
-  const errors = [[500, "unknown"], [400, "not_enabled"], [409, "not_holder"]];
-  const { client, member } = await connectToFake(test, {
-    "locks/release": (_, response) => reject(response, ...errors.shift()),
-  });
-  const lock = await client.lock("job");
-  lock.markFailed("broken");
-  await lock.release(); // The first attempt explains `not_holder`, so the lock was not lost.
-  assert.deepEqual(member.received("locks/release").map(({ reason }) => reason),
-    [failed("broken"), failed("broken"), undefined]);
-});
-
-it("a deregistration drops a rejected reason before its sequence", async (test) => {
-  const { client, member } = await connectToFake(test, {
-    "registry/register": () => ({ revision: 1 }),
-    "registry/deregister": ({ sequence }, response) => sequence && reject(response, 400, "invalid_argument"),
-  });
-  const registration = await client.register("web", instance);
-  registration.markFailed("broken");
-  await client.close();
-  assert.deepEqual(member.received("registry/deregister").map(({ sequence, reason }) => [sequence, reason]),
-    [[2, failed("broken")], [2, undefined], [undefined, undefined]]);
 });

@@ -41,9 +41,7 @@ async function start(test, handlers = {}, addresses = 1) {
     return {
       ...next,
       answer: (status, token = 0, fields = {}) => respond(
-        { ttlMs: [status === "lost" ? 0 : TTL], featureLevel: 12, claims: [{ status, token }], ...fields }),
-      answerAsOldMember: (ttlMs) => respond({ ttlMs: [ttlMs] }),
-      reject: (code) => respond(reject(next.response, 400, code)),
+        { ttlMs: [status === "lost" ? 0 : TTL], claims: [{ status, token }], ...fields }),
     };
   }
 
@@ -180,11 +178,11 @@ describe("verdicts", { timeout: 4 * LIMIT_MS }, () => {
     assert.equal((await received("locks/cancel", 1))[0].lease, "1");
   });
 
-  it("a run whose grant is lost has an unknown outcome", async (test) => {
+  it("a waiter that loses its grant has not used up its deferred run", async (test) => {
     const { waiting, renewal } =
       await startWaiter(test, { once: "monday" }, (_, response) => reject(response, 409, "lock_held"));
     await (await renewal()).answer("lost");
-    await assert.rejects(waiting, { name: "UnknownOutcomeError" });
+    await assert.rejects(waiting, { name: "RejectedError", code: "lock_held" });
   });
 });
 
@@ -254,14 +252,14 @@ describe("late renewals", { timeout: 4 * LIMIT_MS }, () => {
     const sockets = [];
     const record = (_, { socket }) => void sockets.push(socket);
     const { client, renewal } = await start(test, {
-      "leases/grant": inTurn(() => ({ lease: 9, ttlMs: TTL, featureLevel: 13 })),
+      "leases/grant": inTurn(() => ({ lease: 9, ttlMs: TTL, featureLevel: 14 })),
       "locks/enqueue": record,
       "locks/release": record,
     });
     await client.withLock("a", () => {}, OPTIONS);
     const { socket, resolve } = await renewal();
     const { mock } = test.mock.method(Agent.prototype, "keepSocketAlive");
-    resolve({ ttlMs: [TTL], featureLevel: 13 });
+    resolve({ ttlMs: [TTL] });
     await until(() => mock.callCount() > 0, "the connection is idle");
     assert.ok(mock.calls[0].this.options.timeout > TTL / 3, "the connection closes before the next renewal");
     await client.withLock("a", () => {}, OPTIONS);
@@ -288,54 +286,6 @@ describe("late renewals", { timeout: 4 * LIMIT_MS }, () => {
     await newer.answer("lost");
     await older.answer("held", 1);
     assert.equal(lock.isSafe(), false);
-  });
-});
-
-describe("feature levels", { timeout: 4 * LIMIT_MS }, () => {
-  const rejectsSequence = (request, response) =>
-    (request.acquire ?? request).sequence && reject(response, 400, "invalid_argument");
-
-  it("below level 12, the new fields are omitted and no lease is reused", async (test) => {
-    let leases = 0;
-    const { client, renewal, acquires } =
-      await start(test, { "leases/grant": () => ({ lease: ++leases, ttlMs: TTL }) });
-    const lock = await client.lock("a", OPTIONS);
-    const first = await renewal();
-    assert.equal(first.claims, undefined);
-    await first.answer("none"); // The cluster was upgraded, but the claim has no sequence number.
-    await lock.release();
-    await client.lock("b", OPTIONS);
-    assert.deepEqual(pick(await acquires(2), "lease", "sequence"), [["1", undefined], ["2", undefined]]);
-  });
-
-  it("a rejected sequence is dropped under a new lease, and retires a reused lease", async (test) => {
-    const { client, acquires } =
-      await start(test, { "locks/enqueue": inTurn(() => {}, rejectsSequence, rejectsSequence) });
-    for (const name of ["a", "b"]) await client.withLock(name, () => {}, OPTIONS);
-    assert.deepEqual(pick(await acquires(4), "lease", "sequence"),
-      [["1", 1], ["1", 2], ["2", 1], ["2", undefined]]);
-  });
-
-  it("rejected claims are dropped, and a lock from after the backup is lost", async (test) => {
-    const { client, renewal } = await start(test);
-    const lock = await client.lock("a", OPTIONS);
-    await (await renewal()).reject("invalid_argument");
-    const repeated = await renewal(0);
-    assert.equal(repeated.claims, undefined);
-    await repeated.answerAsOldMember(0);
-    assert.equal(lock.isSafe(), false);
-  });
-
-  it("a registration drops a rejected sequence, but not because of an invalid note", async (test) => {
-    const invalid = (_, response) => reject(response, 400, "invalid_argument");
-    const tooLong = (_, response) => reject(response, 400, "limit_exceeded");
-    const { client, member } =
-      await start(test, { "registry/mark": inTurn(invalid, tooLong, rejectsSequence) });
-    const registration = await client.register("web", INSTANCE);
-    await assert.rejects(registration.setHealth("warning"), { code: "limit_exceeded" });
-    for (const health of ["critical", "passing"]) await registration.setHealth(health);
-    assert.deepEqual(pick(member.received("registry/mark"), "sequence").flat(),
-      [2, undefined, 3, undefined, undefined]);
   });
 });
 

@@ -84,12 +84,14 @@ describeWithMember("safety", (member) => {
   });
 
   it("only a rejection by the state machine settles a write whose response was lost", async (test) => {
+    const grant = { lease: 7, ttlMs: LONG_TTL_MS, featureLevel: 14 };
     for (const code of ["revision_mismatch", "invalid_argument", "lease_not_found", "a_future_code"]) {
+      const reason = code === "lease_not_found" ? "session_expired" : "";
       let attempts = 0;
       const client = connect(test, await serve(test, (request, response) => {
-        if (request.url !== "/v1/config/put") response.end(JSON.stringify({ lease: 7, ttlMs: LONG_TTL_MS }));
+        if (request.url !== "/v1/config/put") response.end(JSON.stringify(grant));
         else if (++attempts === 1) response.destroy();
-        else response.writeHead(400).end(JSON.stringify({ error: { code, message: code } }));
+        else response.writeHead(400).end(JSON.stringify({ error: { code, reason, message: code } }));
       }));
       const name = code === "revision_mismatch" ? "RejectedError" : "UnknownOutcomeError";
       await assert.rejects(client.put("key", "value"), { name });

@@ -61,7 +61,7 @@ describeWithMember("scale", (member) => {
   });
 
   it("a call that times out behind a burst reports the client's queue", async (test) => {
-    const lease = { lease: "1", ttlMs: 30_000 };
+    const lease = { lease: "1", ttlMs: 30_000, featureLevel: 14 };
     let pending = 0;
     const endpoints = await serve(test, (request, response) => {
       if (request.url.startsWith("/v1/config/")) pending++;

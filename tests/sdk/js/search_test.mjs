@@ -13,8 +13,8 @@ const { pause, Waiters } = requireFromSdk("./waiting.js");
 const TTL_MS = 9000;
 const RESPONSES = {
   "config/get": { revision: 1, epoch: 1, entries: [] },
-  "leases/grant": { lease: 1, ttlMs: TTL_MS, featureLevel: 12 },
-  "leases/keepAlive": { ttlMs: [TTL_MS], featureLevel: 12 },
+  "leases/grant": { lease: 1, ttlMs: TTL_MS, featureLevel: 14 },
+  "leases/keepAlive": { ttlMs: [TTL_MS] },
   "locks/enqueue": { token: 7, revision: 1 },
 };
 const times = (attempts) => attempts.map(({ sentAt }) => sentAt);

@@ -21,13 +21,13 @@ const retryPauseMs = (ttlMs) => min(max(ttlMs / 20, 5), 250);
  * Returns a client whose member responds immediately, except to the methods in `withheld`. Every pause
  * with jitter has its longest duration.
  */
-function simulate(test, ttlMs, featureLevel = 12) {
+function simulate(test, ttlMs) {
   const clock = stopClock(test);
   const [requests, withheld] = [[], new Set(["leases/keepAlive"])];
   const received = (method) => requests.filter((request) => request.method === method);
   const usualResponses = {
-    "leases/grant": () => ({ lease: received("leases/grant").length, ttlMs, featureLevel }),
-    "leases/keepAlive": ({ leases }) => ({ ttlMs: leases.map(() => ttlMs), featureLevel }),
+    "leases/grant": () => ({ lease: received("leases/grant").length, ttlMs, featureLevel: 14 }),
+    "leases/keepAlive": ({ leases }) => ({ ttlMs: leases.map(() => ttlMs) }),
   };
   test.mock.method(Math, "random", () => 1 - 2 ** -53);
   test.mock.method(Transport.prototype, "stream", async function* ({ signal }) {
@@ -256,8 +256,8 @@ for (const ttlMs of TTLS_MS) describe(`a TTL of ${ttlMs} ms`, { timeout: LIMIT_M
   });
 });
 
-describe("feature level 13", { timeout: LIMIT_MS }, () => {
-  const scenario = (name, run, ttlMs = 9000) => it(name, (test) => run(simulate(test, ttlMs, 13)));
+describe("spares, maximum hold times and runs", { timeout: LIMIT_MS }, () => {
+  const scenario = (name, run, ttlMs = 9000) => it(name, (test) => run(simulate(test, ttlMs)));
   const times = (requests) => requests.map(({ sentAt }) => sentAt);
 
   for (const [ttlMs, endMs] of [[900, 27_000], [60_000, 300_000]]) {
@@ -272,20 +272,13 @@ describe("feature level 13", { timeout: LIMIT_MS }, () => {
       }, ttlMs);
   }
 
-  const endings = {
-    "a revived claim": (renewal) => renewal.respond({ ttlMs: [0], claims: [{ status: "lost" }] }),
-    "a lower level": (renewal) => renewal.respond({ featureLevel: 12 }),
-    "a rejection of the field": (renewal) => renewal.fail("not_enabled"),
-  };
-  for (const [name, end] of Object.entries(endings)) {
-    scenario(`a spare is given up after ${name}`, async ({ clock, log, received, hold, renewalAt }) => {
-      await (await hold()).release();
-      await end(await renewalAt(3000));
-      await clock.advanceTo(20_000);
-      assert.deepEqual([times(received("leases/keepAlive")), times(received("leases/revoke")), log],
-        [[3000], [3000], []]);
-    });
-  }
+  scenario("a spare is given up after a revived claim", async ({ clock, log, received, hold, renewalAt }) => {
+    await (await hold()).release();
+    await (await renewalAt(3000)).respond({ ttlMs: [0], claims: [{ status: "lost" }] });
+    await clock.advanceTo(20_000);
+    assert.deepEqual([times(received("leases/keepAlive")), times(received("leases/revoke")), log],
+      [[3000], [3000], []]);
+  });
 
   scenario("an outage ends a spare without a warning", async ({ clock, log, received, hold }) => {
     await (await hold()).release();

@@ -91,25 +91,3 @@ class Reasons(unittest.TestCase):
             self.client.close()
         self.assertEqual([body["reason"] for body in self.member.received("leases/revoke")], [{"kind": "lostContact"}])
         self.assertEqual(self.texts("locks/release"), [])
-
-    def test_a_low_level_gets_no_reason(self) -> None:
-        self.member.level = 11
-        with self.assertRaises(ValueError), self.client.register("web", **INSTANCE), self.client.lock("a", ttl=600):
-            raise ValueError
-        self.assert_both_report([None])
-
-    def test_a_rejected_reason_is_omitted_even_after_an_ambiguous_attempt(self) -> None:
-        codes = ["unknown", "invalid_argument", "not_holder"]  # The first attempt has released the lock.
-        self.member.methods["locks/release"] = lambda one: one.reject(400, codes.pop(0))
-        lock = self.client.lock("a", ttl=600)
-        lock.mark_failed("broken")
-        lock.release()
-        self.assertEqual(self.texts("locks/release"), ["broken", "broken", None])
-
-    def test_the_reason_is_omitted_before_the_sequence(self) -> None:
-        self.member.methods["registry/deregister"] = lambda one: one.reject(400, "not_enabled") if "sequence" in one.body else {}
-        registration = self.client.register("web", **INSTANCE)
-        registration.mark_failed("broken")
-        registration.drain(0)
-        self.assertEqual([("reason" in body, "sequence" in body) for body in self.member.received("registry/deregister")],
-                         [(True, True), (False, True), (False, False)])

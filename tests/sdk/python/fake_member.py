@@ -16,13 +16,11 @@ class FakeMember(http.server.ThreadingHTTPServer):
     def __init__(self, case):
         super().__init__(("127.0.0.1", 0), Exchange)
         self.endpoint = f"127.0.0.1:{self.server_port}"
-        self.level = 12
         self.requests, self.streams, leases = [], [], itertools.count(1)
         self.methods = {
-            "leases/grant": lambda exchange: {"lease": next(leases), "ttlMs": exchange.body["ttlMs"], "featureLevel": self.level},
-            "leases/keepAlive": lambda exchange: {"ttlMs": [600_000] * len(exchange.body["leases"]), "featureLevel": self.level},
+            "leases/grant": lambda exchange: {"lease": next(leases), "ttlMs": exchange.body["ttlMs"], "featureLevel": 14},
+            "leases/keepAlive": lambda exchange: {"ttlMs": [600_000] * len(exchange.body["leases"])},
             "locks/enqueue": lambda _: {"token": 0, "revision": QUEUED_AT},
-            "streams/acquire": lambda exchange: exchange.start_stream() or exchange.event("granted", token=99),
             "streams/watch": Exchange.serve_watches,
         }
         threading.Thread(target=self.serve_forever, args=(0.02,)).start()

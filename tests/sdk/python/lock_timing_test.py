@@ -4,7 +4,6 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import unittest
-from typing import Any
 from unittest import mock
 
 from sdk_case import PATIENCE, holdfast
@@ -17,7 +16,7 @@ class SimulatedCase(unittest.TestCase):
     def setUp(self) -> None:
         self.warning = self.enterContext(mock.patch("holdfast._runtime.logger.warning"))
         self.simulation = Simulation(self.enterContext(contextlib.ExitStack()))
-        self.simulation.level, self.simulation.withheld = 13, set()
+        self.simulation.withheld = set()
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
         self.client = self.enterContext(holdfast.Client("127.0.0.1:1", discover=False))  # The simulation opens no connection.
 
@@ -59,22 +58,13 @@ class Spares(SimulatedCase):
             self.assertEqual(self.revoked_by(time + INSTANT), revoked)
         self.assertTrue(all(claim["finished"] for one in self.simulation.received("leases/keepAlive") for claim in one.body["claims"]))
 
-    def test_an_older_cluster_gets_no_spare(self) -> None:
-        self.simulation.level = 12
-        self.cycle(ttl=1)
-        self.assertEqual(self.revoked_by(1 + INSTANT), [1])
-        self.assertNotIn("claims", self.simulation.received("leases/keepAlive")[0].body)
-
     def test_a_spare_is_not_renewed_after_a_restore(self) -> None:
         self.simulation.withheld.add("leases/keepAlive")
-        responses: list[dict[str, Any]] = [{"featureLevel": 12}, {"status": 400, "error": {"code": "not_enabled"}},
-                                           {"ttlMs": [0], "claims": [{"status": "lost"}]}]
-        for lease, response in enumerate(responses, 1):
-            self.cycle()
-            self.simulation.advance_to(self.simulation.now + 3.5)
-            self.simulation.respond(self.simulation.received("leases/keepAlive")[-1], **response)
-            self.assertIn(lease, self.revoked_by(self.simulation.now + 4))
-            self.assertEqual(len(self.simulation.received("leases/keepAlive")), lease)
+        self.cycle()
+        self.simulation.advance_to(3.5)
+        self.simulation.respond(self.simulation.received("leases/keepAlive")[-1], ttlMs=[0], claims=[{"status": "lost"}])
+        self.assertEqual(self.revoked_by(7.5), [1])
+        self.assertEqual(len(self.simulation.received("leases/keepAlive")), 1)
 
     def test_an_outage_ends_a_spare_without_a_warning(self) -> None:
         self.cycle()
@@ -119,11 +109,6 @@ class MaximumHoldTime(SimulatedCase):
         self.assertEqual(self.client.run_once("a", "monday", job, at_most=1), "ran")
         self.assertEqual(self.client.run_once("a", "tuesday", job, at_most=3, raise_if_lost=True), "ran")
         self.assertRaises(holdfast.LockLostError, self.client.run_once, "a", "friday", job, at_most=1, raise_if_lost=True)
-
-    def test_an_older_cluster_is_rejected(self) -> None:
-        self.simulation.level = 12
-        self.assertRaisesRegex(holdfast.RejectedError, "not_enabled.*level 13", self.client.lock, "a", at_most=1)
-        self.assertEqual((self.revoked_by(0), self.simulation.received("locks/enqueue")), ([1], []))
 
 
 class DeferredRuns(SimulatedCase):

@@ -33,7 +33,7 @@ class Request:
         self.is_done.set()
 
     def judge(self, status: str, token: int = 0) -> None:
-        self.respond(ttlMs=[0 if status == "lost" else 1000 * TTL], featureLevel=12, claims=[{"status": status, "token": token}])
+        self.respond(ttlMs=[0 if status == "lost" else 1000 * TTL], claims=[{"status": status, "token": token}])
 
     @property
     def belief(self) -> Json:
@@ -280,7 +280,7 @@ class Waiters(RenewalCase):
         lock = self.grant_late(once="monday")
         renewal = self.next_renewal()
         self.member.methods["locks/enqueue"] = lambda exchange: exchange.reject(409, "lock_held")
-        self.member.methods["leases/keepAlive"] = lambda _: {"ttlMs": [1000 * TTL], "featureLevel": 12}
+        self.member.methods["leases/keepAlive"] = lambda _: {"ttlMs": [1000 * TTL]}
         renewal.judge("absent")
         self.assertRaises(holdfast.UnknownOutcomeError, lock.result, PATIENCE)
 
@@ -306,57 +306,6 @@ class Waiters(RenewalCase):
         self.assertEqual(self.logged("probably buffers"), 0)
 
 
-class LowerLevels(RenewalCase):
-    def reject_sequence(self, method: str, code: str, **result: Any) -> None:
-        self.member.methods[method] = lambda one: one.reject(400, code) if "sequence" in str(one.body) else result
-
-    def test_a_lock_request_is_repeated_without_its_sequence(self) -> None:
-        self.reject_sequence("locks/enqueue", "not_enabled", token=7)
-        self.lock()
-        self.assertEqual((self.acquisitions(2), self.renewal().belief), ([(1, 1), (1, None)], {}))
-
-    def test_a_reused_lease_is_replaced(self) -> None:
-        self.hold().release()
-        self.member.level = 0
-        self.reject_sequence("locks/enqueue", "invalid_argument", token=8)
-        self.lock()
-        self.assertEqual(self.acquisitions(3), [(1, 1), (1, 2), (2, None)])
-
-    def test_a_cancellation_is_repeated_without_its_sequence(self) -> None:
-        self.reject_sequence("locks/cancel", "invalid_argument")
-        self.enqueue()
-        self.client.close()
-        self.assertEqual([one.get("sequence") for one in self.received("locks/cancel", 2)], [1, None])
-
-    def test_a_renewal_is_repeated_without_its_claims(self) -> None:
-        lock = self.hold()
-        self.renewal().reject("invalid_argument")
-        repeated = self.next_renewal()
-        self.assertNotIn("claims", repeated.body)
-        repeated.respond(ttlMs=[0], ended=[1])
-        self.assertTrue(lock.wait_lost(PATIENCE))
-
-    def test_a_waiter_keeps_its_place_when_the_level_rises(self) -> None:
-        self.member.level = 0
-        lock = self.enqueue()
-        renewal = self.renewal()
-        self.offset += TTL / 3
-        renewal.respond(ttlMs=[1000 * TTL], featureLevel=12)
-        self.next_renewal().judge("absent")
-        self.acquisitions(2)
-        self.renewal().judge("held", 7)
-        lock.result(PATIENCE).release()
-        self.assertEqual((self.acquisitions(2), self.received("leases/revoke")[0]["lease"]), ([(1, None), (1, None)], 1))
-
-    def test_a_health_report_is_repeated_without_its_sequence(self) -> None:
-        self.member.methods["registry/register"] = lambda _: {"revision": 5}
-        self.reject_sequence("registry/mark", "not_enabled")
-        registration = self.client.register("web", id="a", address="127.0.0.1", port=1, ttl=TTL)
-        for health in ("warning", "critical"):
-            registration.set_health(health)
-        self.assertEqual([one.get("sequence") for one in self.received("registry/mark")], [2, None, None])
-
-
 class Registrations(RenewalCase):
     def setUp(self) -> None:
         super().setUp()
@@ -370,19 +319,19 @@ class Registrations(RenewalCase):
         crossing = self.renewal()
         self.registration.set_health("critical")
         self.offset += TTL / 3
-        crossing.respond(ttlMs=[1000 * TTL], featureLevel=12, instances=[1], sequences=[1])
+        crossing.respond(ttlMs=[1000 * TTL], instances=[1], sequences=[1])
         restored = self.next_renewal()
         self.registration.set_health("warning")
         self.offset += TTL / 3
-        restored.respond(ttlMs=[1000 * TTL], featureLevel=12, instances=[1], sequences=[2])
-        self.next_renewal().respond(ttlMs=[1000 * TTL], featureLevel=12, instances=[1], sequences=[2])
+        restored.respond(ttlMs=[1000 * TTL], instances=[1], sequences=[2])
+        self.next_renewal().respond(ttlMs=[1000 * TTL], instances=[1], sequences=[2])
         self.assertEqual(self.received("registry/register", 2)[1]["instance"]["health"], "warning")
         self.registration.close()
         self.assertEqual(self.requests(), [("register", 1), ("mark", 2), ("mark", 3), ("register", 4), ("deregister", 5)])
         self.assertEqual(self.logged("lost the registration"), 0)
 
-    def test_an_invalid_note_does_not_end_the_ordering(self) -> None:
+    def test_an_invalid_note_is_sent_once(self) -> None:
         self.member.methods["registry/mark"] = lambda one: one.reject(400, "invalid_argument") if one.body["note"] else {}
         self.assertRaises(holdfast.InvalidArgumentError, self.registration.set_health, "warning", "too long")
         self.registration.set_health("critical")
-        self.assertEqual([one.get("sequence") for one in self.received("registry/mark")], [2, None, 3])
+        self.assertEqual([one.get("sequence") for one in self.received("registry/mark")], [2, 3])

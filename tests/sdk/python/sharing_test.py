@@ -69,19 +69,12 @@ class Claims(FakeCase):
         self.report(QUEUED_AT + 1, omitted | {"error": {"code": "wait_timed_out"}})
         self.assertRaises(holdfast.LockBusyError, missing.result, PATIENCE)
 
-    def test_a_member_without_enqueue_is_asked_once(self):
-        self.member.level = 0
-        self.member.methods["locks/enqueue"] = lambda exchange: exchange.reject(404, "invalid_argument")
-        self.assertEqual([self.acquire().result(PATIENCE) for _ in range(2)], [99, 99])
-        first, = self.member.received("locks/enqueue")
-        self.assertEqual(self.member.received("streams/acquire")[0]["acquire"], first["acquire"])
-
-    def test_a_waiter_opens_its_own_stream_if_the_claims_watch_is_rejected(self):
-        token = self.acquire()
+    def test_a_run_is_unknown_if_the_claims_watch_is_rejected(self):
+        lock = self.pool.submit(self.client.lock, "a", ttl=600, once="monday")
         self.send("ended", error={"code": "limit_exceeded"})
-        self.assertEqual(token.result(PATIENCE), 99)
+        self.assertRaisesRegex(holdfast.UnknownOutcomeError, "cannot watch", lock.result, PATIENCE)
 
-    def test_a_lease_is_reused_for_any_lock_but_only_from_level_12(self):
+    def test_a_lease_is_reused_for_any_lock(self):
         def fail_once(exchange):
             del self.member.methods["locks/release"]
             exchange.reject(504, "unknown")
@@ -92,12 +85,9 @@ class Claims(FakeCase):
         self.member.methods["locks/release"] = fail_once
         for name in "bc":
             self.acquire(name).result(PATIENCE)
-        self.member.level, self.client = 0, self.connect(self.member)
-        for name in "de":
-            self.acquire(name).result(PATIENCE)
         requests = [request["acquire"] for request in self.member.received("locks/enqueue")]
         self.assertEqual([(one["lease"], one["attempt"] % 2 ** 32, one.get("sequence")) for one in requests],
-                         [(1, 1, 1), (1, 2, 2), (1, 3, 3), (2, 1, None), (3, 1, None)])
+                         [(1, 1, 1), (1, 2, 2), (1, 3, 3)])
         self.assertEqual(self.member.received("streams/watch"), [])
 
     def test_losing_a_released_lock_spares_the_next_lock(self):

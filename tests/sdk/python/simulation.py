@@ -79,7 +79,6 @@ class Simulation:
     def __init__(self, stack: contextlib.ExitStack, has_boottime: bool = True) -> None:
         self.now = 0.0
         self.wall_clock_offset = 0.0
-        self.level = 12
         self.withheld = {"leases/keepAlive", "streams/watch"}
         self.leaderless = {"probe"}  # the methods that fail with `unavailable`
         self.refusing: set[int] = set()  # ports
@@ -182,8 +181,8 @@ class Simulation:
 
     def _usual_response(self, request: Request) -> Json:
         if request.method == "leases/grant":
-            return {"lease": next(self._leases), "ttlMs": request.body["ttlMs"], "featureLevel": self.level}
+            return {"lease": next(self._leases), "ttlMs": request.body["ttlMs"], "featureLevel": 14}
         if request.method == "leases/keepAlive":
             grants = self.received("leases/grant")
-            return {"ttlMs": [grants[lease - 1].body["ttlMs"] for lease in request.body["leases"]], "featureLevel": self.level}
+            return {"ttlMs": [grants[lease - 1].body["ttlMs"] for lease in request.body["leases"]]}
         return {"token": 7, "revision": 1}

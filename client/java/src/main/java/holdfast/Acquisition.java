@@ -199,9 +199,8 @@ final class Acquisition<T> {
         }
         boolean wasReused = claim.use().isRepeated();
         cancelClaim();
-        // An idle lease may have ended, belong to the user of a replaced certificate, or predate a restore.
-        if (wasReused && !deadline().hasPassed() && hasCode(error,
-                "lease_not_found", "permission_denied", "not_enabled", "invalid_argument")) {
+        // An idle lease may have ended, or belong to the user of a replaced certificate.
+        if (wasReused && !deadline().hasPassed() && hasCode(error, "lease_not_found", "permission_denied")) {
             mayReuseLease = false;
             core.lanes().acquires().execute(nextLease());
         } else {

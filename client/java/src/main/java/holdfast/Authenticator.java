@@ -153,7 +153,7 @@ final class Authenticator {
             long refresh = response.number("refreshAfterMs");
             return new Login(password, token, null, refresh > 0 ? Deadline.in(refresh) : Deadline.never());
         } catch (RejectedException e) {
-            if (e.is("auth_off", "not_enabled")) {
+            if (e.is("auth_off")) {
                 return new Login(password, "", null, Deadline.in(AUTH_OFF_MILLIS));
             }
             if (e.is("wrong_password") && !isPasswordWrong) {

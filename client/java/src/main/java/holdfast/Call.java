@@ -16,9 +16,7 @@ final class Call {
         /** A write that can be repeated. */
         IDEMPOTENT,
         /** A write that can be repeated only under a session. */
-        WRITE,
-        /** A write that also names a lease other than its session. */
-        LEASED_WRITE
+        WRITE
     }
 
     private final Core core;
@@ -26,10 +24,9 @@ final class Call {
     private final String method;
     private final Json body;
 
-    /** The lease that orders this call, or null. */
-    private Lease ordering;
+    /** The lease's sequence number, or 0 if no lease orders this call. */
     private long sequence;
-    /** Null without a reason, and after the cluster has rejected the reason. */
+    /** Null without a reason. */
     private Reason reason;
     private Session.Slot slot;
     private boolean lacksSession;
@@ -48,18 +45,15 @@ final class Call {
         this.body = body;
     }
 
-    /** Sends a sequence number of the lease with each attempt, if the cluster supports it. */
-    Call orderedBy(Lease lease, long number) {
-        if (lease.isOrdered() && number != 0) {
-            ordering = lease;
-            sequence = number;
-        }
+    /** Sends a sequence number of the lease with each attempt. */
+    Call withSequence(long number) {
+        sequence = number;
         return this;
     }
 
-    /** Sends a reason with each attempt, if the cluster supports reasons. The reason can be null. */
-    Call withReason(Lease lease, Reason why) {
-        reason = lease.isOrdered() ? why : null;
+    /** Sends a reason with each attempt. The reason can be null. */
+    Call withReason(Reason why) {
+        reason = why;
         return this;
     }
 
@@ -75,7 +69,6 @@ final class Call {
         return this;
     }
 
-    /** Returns the lease's sequence number in the last attempt, or 0 if that attempt had none. */
     long sequence() {
         return sequence;
     }
@@ -151,17 +144,12 @@ final class Call {
     }
 
     private Json attempt(Deadline deadline) throws Failure, InterruptedException {
-        if (needsSession() && slot == null && !lacksSession) {
+        if (kind == Kind.WRITE && slot == null && !lacksSession) {
             slot = core.session().open(deadline).orElse(null);
             lacksSession = slot == null;
         }
         token = kind == Kind.LOGIN ? "" : core.authenticator().token(deadline);
-        Json response = send(cause, token, deadline);
-        // Only this success shows that the number caused the rejection, and not another field.
-        if (ordering != null && sequence == 0) {
-            ordering.stopOrdering();
-        }
-        return response;
+        return send(cause, token, deadline);
     }
 
     /** Makes one attempt as soon as a connection is available. The previous failure can be null. */
@@ -216,16 +204,12 @@ final class Call {
     }
 
     private void recoverFromRejection(Failure failure) {
-        if (slot != null && failure.isSessionExpired(kind == Kind.LEASED_WRITE)) {
+        if (slot != null && failure.isSessionExpired()) {
             slot.expire();
             closeSlot();
             if (isAmbiguous) {
                 throw unknown(failure);
             }
-        } else if (reason != null && failure.mayRejectNewField()) {
-            reason = null; // The sequence number stays, because the reason alone may be invalid.
-        } else if (sequence != 0 && failure.mayRejectNewField()) {
-            sequence = 0;
         } else if (kind != Kind.LOGIN && !isQuiet && logins < MAX_LOGINS
                 && core.authenticator().recover(failure, token)) {
             logins++;
@@ -237,11 +221,7 @@ final class Call {
     }
 
     private boolean isWrite() {
-        return kind == Kind.IDEMPOTENT || needsSession();
-    }
-
-    private boolean needsSession() {
-        return kind == Kind.WRITE || kind == Kind.LEASED_WRITE;
+        return kind == Kind.IDEMPOTENT || kind == Kind.WRITE;
     }
 
     private void closeSlot() {

@@ -16,12 +16,9 @@ import java.util.concurrent.CompletableFuture;
  * the work and a deferred run is recorded. It gives the lock back if that takes more than one TTL.
  */
 final class Claim {
-    private static final long HEARTBEAT_MILLIS = 1000;
     /** An attempt gets half of this time, after which the claim leaves a hung member. */
     private static final long CALL_MILLIS = 6000;
     private static final int MAX_LOGINS = 2;
-    private static final long DEFERRED_RUN_LEVEL = 13;
-    private static final long MAXIMUM_HOLD_LEVEL = 13;
 
     private enum State { READY, SENDING, QUEUED, GRANTED, DONE }
 
@@ -33,8 +30,7 @@ final class Claim {
     private final LockLeases.Use use;
     private final Lease lease;
     private final Claims.Key key;
-    /** The feature level at the start of the claim. */
-    private final long level;
+    private final boolean defersRun;
 
     // Owned by the sending thread.
     private final Backoff backoff = Backoff.forCalls();
@@ -44,7 +40,6 @@ final class Claim {
     private volatile Failure cause;
     private volatile boolean isAmbiguous;
     private volatile boolean wasQueued;
-    private volatile boolean defersRun;
 
     // Guarded by the monitor.
     private State state = State.READY;
@@ -71,9 +66,7 @@ final class Claim {
         lease = use.lease();
         key = claims.key(request.name(), use);
         lease.startClaim(key.attempt(), () -> checkAfter(0));
-        level = lease.level();
-        defersRun = request.queues() && request.runsOnce() && level >= DEFERRED_RUN_LEVEL
-                && lease.claimSequence() != 0;
+        defersRun = request.queues() && request.runsOnce();
     }
 
     Claims.Key key() {
@@ -97,25 +90,12 @@ final class Claim {
         return token != 0;
     }
 
-    /** Makes one attempt. A stream lasts for the whole wait, so it must not occupy a thread of the lane. */
+    /** Makes one attempt. */
     void send() {
-        if (request.terms().atMostMillis() != 0 && level < MAXIMUM_HOLD_LEVEL) {
-            monitor.run(() -> fail(new RejectedException("not_enabled", "a maximum hold time needs feature "
-                    + "level " + MAXIMUM_HOLD_LEVEL + "; upgrade the cluster, or remove atMost")));
-        } else if (request.queues() && !claims.canEnqueue()) {
-            if (!core.tasks().tryExecute(() -> send(true))) {
-                monitor.run(() -> fail(Threads.exhausted()));
-            }
-        } else {
-            send(false);
-        }
-    }
-
-    private void send(boolean streams) {
         var worker = new Tasks.Worker();
         try {
             if (monitor.get(() -> startSending(worker))) {
-                Optional<Json> response = worker.run(() -> attempt(streams));
+                Optional<Json> response = worker.run(this::attempt);
                 if (response.isPresent() && response.get().number("outerLease") != 0) {
                     Deadline limit = request.deadline().orEarlier(core.deadline());
                     var outer = worker.run(() -> new OuterHold(core, key.lock(), response.get(), limit));
@@ -153,28 +133,15 @@ final class Claim {
     }
 
     /** The result is empty if another attempt must follow. The pause also paces the rest of the lane. */
-    private Optional<Json> attempt(boolean streams) throws InterruptedException {
+    private Optional<Json> attempt() throws InterruptedException {
         credential = "";
-        long sequence = lease.claimSequence();
         try {
             Deadline limit = owner.deadline().atMost(CALL_MILLIS + core.roundTripMillis());
             credential = core.authenticator().token(limit);
-            Json body = request.json(key, sequence, owner.nesting(), defersRun);
+            Json body = request.json(key, use.number(), owner.nesting(), defersRun);
             String method = request.queues() ? "locks/enqueue" : "locks/acquire";
-            return Optional.of(streams ? awaitGrant(body, limit)
-                    : new Call(core, Call.Kind.READ, method, body).send(cause, credential, limit));
+            return Optional.of(new Call(core, Call.Kind.READ, method, body).send(cause, credential, limit));
         } catch (Failure failure) {
-            if (sequence != 0 && failure.mayRejectNewField()) {
-                if (use.isRepeated()) { // Without the number, the request could inherit an older claim.
-                    throw failure.toRejection();
-                }
-                lease.stopOrdering();
-                defersRun &= isAmbiguous || wasQueued; // An earlier attempt may have deferred the run.
-                return Optional.empty();
-            } else if (request.queues() && !streams && failure.isUnsupported()) {
-                claims.fallBack();
-                return Optional.empty();
-            }
             cause = failure.orMoreSpecific(cause);
             isAmbiguous |= failure.kind() == Failure.Kind.AMBIGUOUS;
             boolean mayLogIn = core.authenticator().recover(failure, credential) && logins++ < MAX_LOGINS;
@@ -186,25 +153,6 @@ final class Claim {
             backoff.pauseAfter(failure, core.search(), owner.deadline());
             return Optional.empty();
         }
-    }
-
-    private Json awaitGrant(Json body, Deadline limit) throws Failure, InterruptedException {
-        var stream = new EventStream(core, "streams/acquire", HEARTBEAT_MILLIS);
-        Json last = stream.read(body, credential, limit, request.deadline(), (event, data) -> {
-            if (event.equals("queued")) {
-                markQueued();
-            }
-            if (event.equals("granted") || wasQueued && stream.isCurrent()) {
-                stream.confirm();
-            }
-            return event.equals("granted") || event.equals("ended");
-        });
-        if (!last.has("token")) {
-            Failure failure = Failure.of(last.get("error"), 0);
-            stream.report(failure);
-            throw failure;
-        }
-        return last;
     }
 
     private void accept(Json response) {
@@ -287,10 +235,18 @@ final class Claim {
     }
 
     /** Sends a waiting request again, because its outcome may have been missed. */
-    void repeat() {
+    private void repeat() {
         if (state == State.QUEUED) {
             isAmbiguous = true;
             resend();
+        }
+    }
+
+    /** Fails a queued request, which may have been granted in the meantime. */
+    void watchFailed(RuntimeException error) {
+        if (state == State.QUEUED) {
+            isAmbiguous = true;
+            fail(error);
         }
     }
 
@@ -381,7 +337,7 @@ final class Claim {
 
     /** Offers the lease to the next request. Requires a definite rejection of this request. */
     void recycle() {
-        if (lease.isReusable()) {
+        if (!lease.hasEnded()) {
             lease.endClaim();
             core.leases().idle().put(use);
         } else {

@@ -15,7 +15,6 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 final class Claims {
     private static final long LINGER_MILLIS = 30_000;
-    private static final long FALLBACK_MILLIS = 30_000;
 
     record Key(String lock, long lease, long attempt) {
         static Key from(Json claim) {
@@ -34,7 +33,6 @@ final class Claims {
     private final Core core;
     private final long group = ThreadLocalRandom.current().nextLong(1, 1L << 31);
     private final Monitor monitor = new Monitor();
-    private volatile Deadline fallback = Deadline.in(0);
 
     // Guarded by the monitor.
     private final Map<Key, Claim> pending = new HashMap<>();
@@ -54,15 +52,6 @@ final class Claims {
 
     Key key(String lock, LockLeases.Use use) {
         return new Key(lock, use.lease().id(), group << 32 | use.number());
-    }
-
-    boolean canEnqueue() {
-        return fallback.hasPassed();
-    }
-
-    /** Makes lock requests use streams/acquire for a while. */
-    void fallBack() {
-        fallback = Deadline.in(FALLBACK_MILLIS);
     }
 
     /** Must precede the request, because an event can arrive before the response. */
@@ -111,9 +100,16 @@ final class Claims {
         }
     }
 
+    private static RuntimeException explain(RuntimeException error) {
+        return error instanceof RejectedException rejection
+                ? new RejectedException(rejection.code(),
+                        "cannot watch the queued lock request: " + rejection.detail())
+                : error;
+    }
+
     private final class Listener implements Feed.Listener {
         private final Map<Key, Json> snapshot = new HashMap<>();
-        private final Feed source = new Feed("claims", this, error -> monitor.run(this::ended));
+        private final Feed source = new Feed("claims", this, error -> monitor.run(() -> ended(error)));
         private long snapshotRevision;
 
         @Override
@@ -152,11 +148,10 @@ final class Claims {
             }
         }
 
-        private void ended() {
+        private void ended(RuntimeException error) {
             if (feed == source) {
                 feed = null;
-                fallBack();
-                waiters.forEach(Claim::repeat);
+                List.copyOf(waiters).forEach(claim -> claim.watchFailed(explain(error)));
             }
         }
     }

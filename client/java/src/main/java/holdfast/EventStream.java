@@ -23,7 +23,6 @@ final class EventStream {
     }
 
     private final Core core;
-    private final String method;
 
     private long heartbeatMillis;
     private Route route;
@@ -36,9 +35,8 @@ final class EventStream {
     /** Null until the member reports leaderLost. */
     private Search.Waiter waiter;
 
-    EventStream(Core core, String method, long heartbeatMillis) {
+    EventStream(Core core, long heartbeatMillis) {
         this.core = core;
-        this.method = method;
         this.heartbeatMillis = heartbeatMillis;
     }
 
@@ -67,13 +65,12 @@ final class EventStream {
         core.members().report(route, failure);
     }
 
-    /** Returns the data of the last event. The first deadline limits only the opening of the stream. */
-    Json read(Json request, String token, Deadline opening, Deadline deadline, Handler handler)
-            throws Failure, InterruptedException {
-        route = core.members().withCapacity(opening, detour);
+    /** Returns after the handler's last event. */
+    void read(Json request, String token, Handler handler) throws Failure, InterruptedException {
+        route = core.members().withCapacity(Deadline.never(), detour);
         if (route.isOverloaded() || detour > 0) {
-            core.discovery().requestFirstList(route, opening);
-            route = core.members().withCapacity(opening, detour);
+            core.discovery().requestFirstList(route, Deadline.never());
+            route = core.members().withCapacity(Deadline.never(), detour);
         }
         if (route.isOverloaded()) {
             throw Failure.temporary("all members are overloaded");
@@ -81,13 +78,13 @@ final class EventStream {
         long roundTrip = core.transport().linkDelayMillis();
         long limit = 3 * heartbeatMillis + roundTrip;
         Failure failure;
-        try (Response response = core.transport().open(route, method,
+        try (Response response = core.transport().open(route, "streams/watch",
                 request.put("heartbeatMs", heartbeatMillis), token,
-                opening.atMost(limit + roundTrip), // TCP and TLS each need a round trip.
-                () -> firstEvent = opening.atMost(limit))) {
-            Json last = readEvents(response, handler, deadline);
+                Deadline.in(limit + roundTrip), // TCP and TLS each need a round trip.
+                () -> firstEvent = Deadline.in(limit))) {
+            readEvents(response, handler);
             drain(response);
-            return last;
+            return;
         } catch (IOException e) {
             failure = Failure.ambiguous(Transport.describe(route, e));
         } catch (Failure e) {
@@ -115,7 +112,7 @@ final class EventStream {
         }
     }
 
-    private Json readEvents(Response response, Handler handler, Deadline deadline)
+    private void readEvents(Response response, Handler handler)
             throws Failure, IOException, InterruptedException {
         probation = Deadline.in(heartbeatMillis / 2);
         stable = Deadline.in(STABLE_MILLIS);
@@ -123,7 +120,7 @@ final class EventStream {
         boolean wasStable = false;
         try {
             while (true) {
-                Event event = nextEvent(response, deadline);
+                Event event = nextEvent(response);
                 firstEvent = null;
                 core.outage().streamDelivered();
                 apply(event, response);
@@ -133,7 +130,7 @@ final class EventStream {
                     core.search().succeeded();
                 }
                 if (handler.handle(event.name(), event.data())) {
-                    return event.data();
+                    return;
                 }
             }
         } finally {
@@ -169,12 +166,12 @@ final class EventStream {
     private record Event(String name, Json data) {
     }
 
-    private Event nextEvent(Response response, Deadline deadline) throws IOException, InterruptedException {
+    private Event nextEvent(Response response) throws IOException, InterruptedException {
         String name = "";
         Json data = Json.object();
         while (true) {
             long silenceMillis = firstEvent == null ? 3 * heartbeatMillis : firstEvent.totalMillis();
-            byte[] line = response.readLine(silenceMillis, deadline);
+            byte[] line = response.readLine(silenceMillis, Deadline.never());
             String start = new String(line, 0, Math.min(line.length, 64), UTF_8).stripTrailing();
             if (start.startsWith("event:")) {
                 name = start.substring("event:".length()).strip();

@@ -78,16 +78,6 @@ final class Failure extends Exception {
         return this;
     }
 
-    /** Returns whether the member lacks the method, or the cluster has not enabled it. */
-    boolean isUnsupported() {
-        return is("not_enabled") || status == 404 && is("invalid_argument");
-    }
-
-    /** Returns whether a cluster below feature level 12 rejects a sequence number or a reason in this way. */
-    boolean mayRejectNewField() {
-        return is("not_enabled", "invalid_argument");
-    }
-
     boolean isBadRequest() {
         return status == 400 || status == 413;
     }
@@ -104,10 +94,8 @@ final class Failure extends Exception {
         return is("invalid_token", "not_logged_in", "wrong_password");
     }
 
-    /** If the request names no lease except the session, the error needs no reason. */
-    boolean isSessionExpired(boolean namesOtherLease) {
-        return is("lease_not_found")
-                && (reason.equals("session_expired") || reason.isEmpty() && !namesOtherLease);
+    boolean isSessionExpired() {
+        return reason.equals("session_expired");
     }
 
     boolean isAlreadyReleased() {

@@ -127,13 +127,16 @@ final class Feed {
         }
     }
 
-    /** Returns whether to open the watch again. A watch that has worked outlasts the rotation of a secret. */
+    /**
+     * Returns whether to open the watch again. A watch that has worked outlasts the rotation of a secret. So
+     * does the watch of claims, because the cluster has accepted its requests.
+     */
     boolean survives(Failure failure, boolean hasNewCredentials) {
         cause = failure.orMoreSpecific(cause);
         listener.handle(BROKEN, Json.object());
         return failure.kind() != Failure.Kind.REJECTED || isDiscovery()
                 || hasNewCredentials && logins++ < MAX_LOGINS
-                || isEstablished && failure.isAboutCredentials();
+                || (isEstablished || kind.equals("claims")) && failure.isAboutCredentials();
     }
 
     void end(RuntimeException error) {

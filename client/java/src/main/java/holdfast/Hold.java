@@ -67,7 +67,7 @@ final class Hold implements Lease.Holder {
     static void cancel(Core core, Claims.Key key, Lease lease) {
         lease.endClaim();
         var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/cancel", key.addTo(Json.object()));
-        core.leases().dispose(lease, call.orderedBy(lease, lease.claimSequence())::run);
+        core.leases().dispose(lease, call.withSequence(lease.lastSequence())::run);
     }
 
     /** Returns false if the lease is not safe enough, because a grant can arrive long after it was made. */
@@ -332,7 +332,7 @@ final class Hold implements Lease.Holder {
             return;
         }
         Json request = identity();
-        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request).withReason(lease, reason);
+        var call = new Call(core, Call.Kind.IDEMPOTENT, "locks/release", request).withReason(reason);
         try {
             if (isDowngradePending()) {
                 sharedToken = downgradeCall().runUninterruptibly(deadline).number("token");
@@ -356,6 +356,6 @@ final class Hold implements Lease.Holder {
             sharedToken = downgradeCall().run(deadline).number("token");
         }
         new Call(core, Call.Kind.IDEMPOTENT, "locks/release", identity())
-                .withReason(lease, reason).run(deadline);
+                .withReason(reason).run(deadline);
     }
 }

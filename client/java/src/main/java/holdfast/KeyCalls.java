@@ -150,7 +150,7 @@ public abstract class KeyCalls {
 
     /**
      * Follows 1 to 32 layers, of which a later one overrides an earlier one. The getters take the name that
-     * follows the prefix. No prefix may contain another. Layers need version 0.8.0 on all members.
+     * follows the prefix. No prefix may contain another.
      */
     public Settings followLayers(List<String> prefixes, FollowOptions options) throws InterruptedException {
         return new Settings(open(FollowedKeys.of(prefixes), options, null));

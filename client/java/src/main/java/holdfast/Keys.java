@@ -70,17 +70,10 @@ final class Keys {
         }
     }
 
-    /** Returns the flags "lost" and "restored". A member before 0.6.0 sets neither. */
+    /** Returns the flags "lost" and "restored". */
     Json compareHistory(Seen seen) throws InterruptedException {
         Json request = Json.object().put("seen", seen.json());
-        try {
-            return new Call(core, Call.Kind.READ, "cluster/compareHistory", request).run(deadline);
-        } catch (RejectedException e) {
-            if (!e.is("invalid_argument")) {
-                throw e;
-            }
-            return Json.object();
-        }
+        return new Call(core, Call.Kind.READ, "cluster/compareHistory", request).run(deadline);
     }
 
     long put(Json put) throws InterruptedException {
@@ -92,10 +85,8 @@ final class Keys {
         long ttlMillis = Arguments.millis("the TTL", ttl, Leases.MIN_TTL_MILLIS);
         while (true) {
             long lease = core.leases().grantCall(ttlMillis).run(deadline).number("lease");
-            Json request = Json.object().put("put", put.put("lease", lease));
             try {
-                return new Call(core, Call.Kind.LEASED_WRITE, "config/put", request).run(deadline)
-                        .number("revision");
+                return put(put.put("lease", lease));
             } catch (RejectedException e) {
                 if (!e.is("lease_not_found")) {
                     core.leases().revokeUnused(lease);

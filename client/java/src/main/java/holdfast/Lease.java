@@ -14,23 +14,13 @@ import java.util.function.BooleanSupplier;
  * </pre>
  */
 final class Lease {
-    /** From this feature level, the cluster accepts sequence numbers and reasons, and judges claims. */
-    private static final long ORDERING_LEVEL = 12;
-    /** From this feature level, the cluster judges finished claims. */
-    private static final long SPARE_LEVEL = 13;
-
     /**
      * The part of a response that concerns one lease.
      *
      * @param instances the number of instances under the lease, or -1 if the member did not report it
-     * @param sequence the lease's sequence number in the cluster, which is 0 below feature level 12
+     * @param sequence the lease's sequence number in the cluster
      */
-    record Renewal(Timestamp sent, boolean isExtended, long level, Verdict verdict, long instances,
-            long sequence) {
-        /** True after a restore, and after an upgrade, because only a number can reveal a later restore. */
-        boolean isOutdated(long confirmedSequence) {
-            return sequence < Math.max(confirmedSequence, level >= ORDERING_LEVEL ? 1 : 0);
-        }
+    record Renewal(Timestamp sent, boolean isExtended, Verdict verdict, long instances, long sequence) {
     }
 
     /** The lock that a lease holds. The methods run under the lease's monitor, so they must not block. */
@@ -59,10 +49,7 @@ final class Lease {
     private Renewal last;
     private String endCause;
     private Reason revocationReason;
-    private long level;
     private long sequence;
-    /** The sequence number of the latest claim, or 0 if that claim was requested without one. */
-    private long claimSequence;
     /** 0 without a claim. */
     private long attempt;
     private long lastAttempt;
@@ -76,11 +63,10 @@ final class Lease {
     private Verdict verdict = Verdict.NONE;
     private Runnable observer = () -> { };
 
-    Lease(long id, long ttlMillis, long level, Timestamp sent) {
+    Lease(long id, long ttlMillis, Timestamp sent) {
         this.id = id;
         this.ttlMillis = ttlMillis;
-        this.level = level;
-        last = new Renewal(sent, true, level, Verdict.NONE, -1, 0);
+        last = new Renewal(sent, true, Verdict.NONE, -1, 0);
     }
 
     long id() {
@@ -118,7 +104,7 @@ final class Lease {
                 boolean isOverdue = holdMillis() <= 0;
                 revocationReason = isOverdue ? null : Reason.LOST_CONTACT;
                 end(isOverdue ? holdLimit.cause() : "its lease was not renewed in time");
-            } else if (endCause == null && canBeSpare() && (level < SPARE_LEVEL || safeMillis() <= 0)) {
+            } else if (endCause == null && isIdle() && safeMillis() <= 0) {
                 end("its idle lease could not be renewed");
             }
             return endCause != null;
@@ -171,7 +157,7 @@ final class Lease {
 
     /** Returns the lease's entry for a renewal that is sent now. */
     Belief belief() {
-        return monitor.get(() -> idleBelief != null ? idleBelief : !isOrdered() ? Belief.NO_CLAIM
+        return monitor.get(() -> idleBelief != null ? idleBelief
                 : holder != null ? holder.belief() : new Belief(attempt, 0, false));
     }
 
@@ -187,7 +173,6 @@ final class Lease {
                 endByCluster("its lease has expired or was revoked");
             } else if (renewal.sent().isAfter(last.sent()) && !hasEnded()) {
                 last = renewal;
-                level = renewal.level();
                 verdict = isCurrent && holder == null ? renewal.verdict() : Verdict.NONE;
                 observer.run();
             }
@@ -220,36 +205,18 @@ final class Lease {
 
     // The order of requests
 
-    /** Returns whether the lease's requests can carry sequence numbers, claims and reasons. */
-    boolean isOrdered() {
-        return monitor.get(() -> level >= ORDERING_LEVEL);
-    }
-
-    long level() {
-        return monitor.get(() -> level);
-    }
-
     long nextSequence() {
         return monitor.get(() -> ++sequence);
     }
 
-    /** Records that the cluster has rejected the claims of a renewal. */
-    void resetLevel() {
-        monitor.run(() -> level = 0);
-    }
-
-    /** Records that the cluster has rejected a sequence number. The request continues without the number. */
-    void stopOrdering() {
-        monitor.run(() -> {
-            level = 0;
-            claimSequence = 0;
-        });
+    long lastSequence() {
+        return monitor.get(() -> sequence);
     }
 
     // The claim
 
     /**
-     * Starts a claim with the latest sequence number. A claim under a reused lease always has its number.
+     * Starts a claim with the latest sequence number.
      *
      * @param onChange runs under the monitor after each renewal and at the end of the lease, while the claim
      *     is waiting
@@ -260,32 +227,17 @@ final class Lease {
             lastAttempt = claimAttempt;
             idleBelief = null;
             verdict = Verdict.NONE;
-            claimSequence = isOrdered() || sequence > 1 ? sequence : 0;
             observer = onChange;
         });
     }
 
-    long claimSequence() {
-        return monitor.get(() -> claimSequence);
-    }
-
-    /** Without sequence numbers, a late request or a restore could revive the lease's earlier claim. */
-    boolean isReusable() {
-        return monitor.get(() -> claimSequence != 0 && isOrdered() && !hasEnded());
-    }
-
     /** Records that the cluster has confirmed the end of the claim. */
     void markIdle() {
-        monitor.run(() -> idleBelief = level >= SPARE_LEVEL ? Belief.finished(lastAttempt) : Belief.NO_CLAIM);
+        monitor.run(() -> idleBelief = Belief.finished(lastAttempt));
     }
 
     boolean isIdle() {
         return monitor.get(() -> idleBelief != null);
-    }
-
-    /** Returns whether the lease is idle, and no renewal can extend a claim that a restore has revived. */
-    boolean canBeSpare() {
-        return monitor.get(() -> idleBelief != null && idleBelief.isFinished());
     }
 
     Verdict takeVerdict() {

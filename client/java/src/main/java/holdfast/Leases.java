@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 final class Leases {
     static final long MIN_TTL_MILLIS = 100;
     static final long DEFAULT_TTL_MILLIS = 10_000;
+    private static final long REQUIRED_LEVEL = 14;
 
     /** An idempotent step that removes what a lease holds. */
     @FunctionalInterface
@@ -71,8 +72,13 @@ final class Leases {
         renewals.reserveThreads();
         Timestamp sent = core.clock().now();
         Json granted = call.run(deadline);
-        var lease = new Lease(granted.number("lease"), granted.number("ttlMs"),
-                granted.number("featureLevel"), sent);
+        if (granted.number("featureLevel") < REQUIRED_LEVEL) {
+            revokeUnused(granted.number("lease"));
+            throw new RejectedException("not_enabled", "the cluster is below feature level " + REQUIRED_LEVEL
+                    + ", which this SDK needs; upgrade all members to 0.8.0 or later, and run them without "
+                    + "--hold-feature-level");
+        }
+        var lease = new Lease(granted.number("lease"), granted.number("ttlMs"), sent);
         renewals.add(lease);
         return lease;
     }
@@ -91,7 +97,7 @@ final class Leases {
     /** Stops the renewals, and revokes the lease in the background after the given steps. */
     void dispose(Lease lease, Cleanup... before) {
         lease.end("it was released");
-        Call revocation = revocation(lease.id()).withReason(lease, lease.revocationReason());
+        Call revocation = revocation(lease.id()).withReason(lease.revocationReason());
         revoke(revocation, Deadline.in(Math.max(lease.ttlMillis(), cleanupMillis())), before);
     }
 

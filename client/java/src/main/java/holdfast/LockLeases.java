@@ -74,7 +74,7 @@ final class LockLeases {
             for (Iterator<Idle> entries = idle.iterator(); entries.hasNext();) {
                 Idle entry = entries.next();
                 Lease lease = entry.lease();
-                if (entry.kind().equals(kind) && !pins.containsKey(lease.id()) && lease.isReusable()
+                if (entry.kind().equals(kind) && !pins.containsKey(lease.id()) && !lease.hasEnded()
                         && lease.safeMillis() > lease.ttlMillis() / 2
                         && (!outlastsRelease || entry.since().elapsedMillis() <= IDLE_MILLIS)) {
                     entries.remove();
@@ -88,7 +88,7 @@ final class LockLeases {
     /** Requires the cluster's confirmation that the lease has no claim. */
     void put(Use use) {
         monitor.run(() -> {
-            if (isClosed || !use.lease().isReusable() || use.number() == Integer.MAX_VALUE) {
+            if (isClosed || use.lease().hasEnded() || use.number() == Integer.MAX_VALUE) {
                 core.leases().dispose(use.lease());
                 return;
             }
@@ -124,8 +124,7 @@ final class LockLeases {
             for (int count = idle.size(); count > 0; count--) {
                 Idle entry = idle.pop();
                 Lease lease = entry.lease();
-                boolean isSpare = lease.canBeSpare() && spareTtls.size() < MAX_SPARES
-                        && spareTtls.add(lease.ttlMillis());
+                boolean isSpare = spareTtls.size() < MAX_SPARES && spareTtls.add(lease.ttlMillis());
                 long remaining = isClosed || lease.hasEnded() ? 0 : entry.remainingMillis(isSpare);
                 if (remaining > 0) {
                     idle.addLast(entry);

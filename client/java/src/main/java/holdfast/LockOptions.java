@@ -79,7 +79,7 @@ public final class LockOptions {
 
     /**
      * Sets how long the cluster remembers the run of {@link #once} or {@code runOnce}, from 1 s to the
-     * default of 30 days. After that time, the run can be granted again. It needs feature level 12.
+     * default of 30 days. After that time, the run can be granted again.
      */
     public LockOptions keep(Duration retention) {
         return with("keepMs", Arguments.millis("the retention of the run", retention, 1000));
@@ -92,8 +92,7 @@ public final class LockOptions {
 
     /**
      * Limits the hold time, so that stuck work cannot keep the lock forever. After that time, the lock counts
-     * as lost, and becomes free when it is closed or its lease expires. The option needs feature level 13,
-     * and elections do not support it.
+     * as lost, and becomes free when it is closed or its lease expires. Elections do not support the option.
      */
     public LockOptions atMost(Duration hold) {
         return with("atMostMs", Arguments.millis("the maximum hold time", hold, 1));

@@ -48,12 +48,9 @@ record LockRequest(String name, LockOptions options, LockTerms terms, boolean is
         return options.fields().has("once");
     }
 
-    /** A request without a sequence number has none of the fields that older clusters reject. */
     Json json(Claims.Key key, long sequence, Nesting nesting, boolean defersRun) {
         Json fields = key.addTo(options.fields()).put("queue", queues);
-        if (sequence != 0) {
-            nesting.addTo(fields.put("sequence", sequence).putIf(defersRun, "deferRun", true), this);
-        }
+        nesting.addTo(fields.put("sequence", sequence).putIf(defersRun, "deferRun", true), this);
         return Json.object().put("acquire", fields.putIf(!fields.has("owner"), "owner", OWNER)
                 .putIf(queues && isBounded(), "waitMs", Math.max(1, waitLimit.remainingMillis())));
     }

@@ -29,7 +29,7 @@ final class OuterHold {
         token = grant.number("token");
         long id = grant.number("outerLease");
         Reading first = read(id, deadline);
-        lease = new Lease(id, first.ttlMillis(), 0, first.renewed());
+        lease = new Lease(id, first.ttlMillis(), first.renewed());
     }
 
     long token() {
@@ -85,7 +85,7 @@ final class OuterHold {
         try {
             // A hung member must leave enough time to try another member.
             Timestamp renewed = read(lease.id(), core.deadline().atMost(lease.ttlMillis() / 3)).renewed();
-            lease.apply(Belief.NO_CLAIM, new Lease.Renewal(renewed, true, 0, Verdict.NONE, -1, 0));
+            lease.apply(Belief.NO_CLAIM, new Lease.Renewal(renewed, true, Verdict.NONE, -1, 0));
         } catch (RejectedException e) {
             if (e.is("lease_not_found")) {
                 lease.end(ENDED);

@@ -219,11 +219,11 @@ public final class Registration implements AutoCloseable {
     }
 
     private Call deregistration() {
-        return call("registry/deregister", identity()).withReason(lease, failureReason);
+        return call("registry/deregister", identity()).withReason(failureReason);
     }
 
     private Call call(String method, Json request) {
-        return new Call(core, Call.Kind.IDEMPOTENT, method, request).orderedBy(lease, lease.nextSequence());
+        return new Call(core, Call.Kind.IDEMPOTENT, method, request).withSequence(lease.nextSequence());
     }
 
     private Json write(String method, Json request, Deadline deadline) throws InterruptedException {
@@ -295,9 +295,6 @@ public final class Registration implements AutoCloseable {
     private boolean recover(String code) {
         if (code.equals("lease_not_found")) {
             lease.end("it has expired");
-            return true;
-        } else if (code.equals("not_enabled") && revision != 0) {
-            revision = 0;
             return true;
         }
         return false;
@@ -407,7 +404,7 @@ public final class Registration implements AutoCloseable {
         } else if (isNewer && renewal.instances() == 0) {
             lose("another client has replaced or deregistered the instance");
         }
-        return !isListed || isNewer && renewal.isOutdated(updatedSequence);
+        return !isListed || isNewer && renewal.sequence() < updatedSequence;
     }
 
     /** An instance that disappears only with its lease counts as lost, and may keep receiving traffic. */

@@ -5,7 +5,7 @@ final class RejectionReporter {
     private static final long PAUSE_MILLIS = 250;
     private static final long PAUSE_AFTER_FAILURE_MILLIS = 2000;
 
-    /** The ID is empty until a member of version 0.8.0 or later has opened the watch. */
+    /** The ID is empty until a member has opened the watch. */
     private record Report(String watchId, long revision, boolean isRejected) {
     }
 

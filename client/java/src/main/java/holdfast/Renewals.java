@@ -185,7 +185,6 @@ final class Renewals {
         List<Json> instances = response.list("instances");
         List<Json> sequences = response.list("sequences");
         return new Lease.Renewal(sent, response.list("ttlMs").get(index).number() > 0,
-                response.number("featureLevel"),
                 index < verdicts.size() ? Verdict.from(verdicts.get(index)) : Verdict.NONE,
                 index < instances.size() ? instances.get(index).number() : -1,
                 index < sequences.size() ? sequences.get(index).number() : 0);
@@ -256,10 +255,7 @@ final class Renewals {
             try {
                 response = post(Transport.withTimeout(request, late), token, limit);
             } catch (Failure failure) {
-                if (hasClaims && failure.mayRejectNewField()) {
-                    leases.forEach(Lease::resetLevel);
-                    return;
-                } else if (!isLate || failure.keepsConnection() && monitor.get(this::isAwaited)) {
+                if (!isLate || failure.keepsConnection() && monitor.get(this::isAwaited)) {
                     // Any other failure of a late attempt has already been counted.
                     core.members().reportRenewal(route, failure, isQuiet());
                 }

@@ -42,7 +42,7 @@ final class WatchStream {
         multiplexer = core.multiplexer();
         onlyDiscovers = feeds.stream().allMatch(Feed::isDiscovery);
         long heartbeat = onlyDiscovers ? DISCOVERY_HEARTBEAT_MILLIS : HEARTBEAT_MILLIS;
-        events = new EventStream(core, "streams/watch", heartbeat);
+        events = new EventStream(core, heartbeat);
         events.skipAddresses(detour);
         for (Feed feed : feeds) {
             String id = Integer.toString(watches.size());
@@ -99,9 +99,8 @@ final class WatchStream {
 
     private void read() throws InterruptedException {
         try {
-            Deadline never = Deadline.never();
-            token = onlyDiscovers ? "" : core.authenticator().token(never);
-            events.read(Json.object().put("watches", watches), token, never, never, this::handle);
+            token = onlyDiscovers ? "" : core.authenticator().token(Deadline.never());
+            events.read(Json.object().put("watches", watches), token, this::handle);
         } catch (Failure failure) {
             if (failure.isBadRequest() && watches.size() > 1) {
                 monitor.run(() -> multiplexer.split(this));

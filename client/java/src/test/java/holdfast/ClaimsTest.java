@@ -64,21 +64,6 @@ class ClaimsTest extends ServerTestBase {
     }
 
     @Test
-    void anOlderMemberServesTheSameClaimOnAStream() throws Exception {
-        try (var member = new ScriptedMember(); var waiter = member.client()) {
-            member.restoreOldRelease();
-            var request = waiter.async().lock(name, LONG_TTL);
-            Request enqueue = member.next(ENQUEUE);
-            enqueue.reject(404, "invalid_argument");
-            Request stream = member.next("streams/acquire").start();
-            assertEquals(Claims.Key.from(enqueue.body().get("acquire")),
-                    Claims.Key.from(stream.body().get("acquire")));
-            stream.emit("granted", Json.object().put("token", 7));
-            assertToken(7, request);
-        }
-    }
-
-    @Test
     void anIdleLeaseServesAnotherNameAndIsReplacedIfItHasEnded() throws Exception {
         try (var member = new ScriptedMember(); var busy = member.client()) {
             var cycles = new AtomicInteger();
@@ -136,7 +121,7 @@ class ClaimsTest extends ServerTestBase {
 
     @Test
     void aDeferredRunIsRecordedBeforeItsJobStarts() throws Exception {
-        try (var member = new ScriptedMember().atLevel(13); var runner = member.client()) {
+        try (var member = new ScriptedMember(); var runner = member.client()) {
             member.intercept(START_RUN);
             var run = runner.async().runOnce(name, "run", LONG_TTL, lock -> { });
             assertTrue(member.next(ENQUEUE).grant(7).flag("deferRun"));
@@ -154,7 +139,7 @@ class ClaimsTest extends ServerTestBase {
 
     @Test
     void onlyLockHeldProvesThatAStartHasNotUsedUpTheRun() throws Exception {
-        try (var member = new ScriptedMember().atLevel(13); var runner = member.client()) {
+        try (var member = new ScriptedMember(); var runner = member.client()) {
             member.intercept(START_RUN);
             var run = runner.async().runOnce(name, "run", LONG_TTL, lock -> { });
             member.next(ENQUEUE).grant(7);

@@ -16,7 +16,7 @@ class LeaseTest implements Lease.Holder {
     private static final Belief HOLDING = new Belief(ATTEMPT, 7, false);
 
     /** The lease is safe for 90 minutes after a renewal, and the work can start during the first 56. */
-    private final Lease lease = new Lease(1, 100 * MINUTE_MILLIS, 12, minutesAgo(50));
+    private final Lease lease = new Lease(1, 100 * MINUTE_MILLIS, minutesAgo(50));
     private Belief belief = HOLDING;
     private int losses;
 
@@ -48,7 +48,7 @@ class LeaseTest implements Lease.Holder {
     @Test
     void anEndedLeaseEndsTheLockWithoutAVerdict() {
         assertTrue(lease.tryHold(this));
-        lease.apply(HOLDING, new Lease.Renewal(minutesAgo(10), false, 0, Verdict.NONE, 0, 0));
+        lease.apply(HOLDING, new Lease.Renewal(minutesAgo(10), false, Verdict.NONE, 0, 0));
         assertFalse(lease.isSafe());
         assertEquals(1, losses);
     }
@@ -81,12 +81,11 @@ class LeaseTest implements Lease.Holder {
     }
 
     @Test
-    void anOvertakenResponseChangesNeitherTheSafeTimeNorTheVerdictNorTheLevel() {
+    void anOvertakenResponseChangesNeitherTheSafeTimeNorTheVerdict() {
         lease.apply(WAITING, renewal(10, Status.WAITING));
         lease.apply(WAITING, renewal(20, Status.HELD));
-        lease.apply(Belief.NO_CLAIM, new Lease.Renewal(minutesAgo(30), true, 0, Verdict.NONE, 0, 0));
+        lease.apply(Belief.NO_CLAIM, new Lease.Renewal(minutesAgo(30), true, Verdict.NONE, 0, 0));
         assertSafeMinutes(80);
-        assertTrue(lease.isOrdered());
         assertEquals(Status.WAITING, lease.takeVerdict().status());
     }
 
@@ -98,28 +97,13 @@ class LeaseTest implements Lease.Holder {
         assertTrue(lease.tryHold(this));
     }
 
-    @Test
-    void claimsAndReuseFollowTheLevelOfTheLastRenewal() {
-        assertTrue(lease.isReusable());
-        lease.apply(WAITING, new Lease.Renewal(minutesAgo(10), true, 0, Verdict.NONE, 0, 0));
-        assertEquals(Belief.NO_CLAIM, lease.belief());
-        assertFalse(lease.isReusable());
-
-        var upgraded = new Lease(2, lease.ttlMillis(), 0, minutesAgo(50));
-        upgraded.nextSequence();
-        upgraded.startClaim(ATTEMPT, () -> { });
-        upgraded.apply(Belief.NO_CLAIM, renewal(20, Status.NONE));
-        assertEquals(WAITING, upgraded.belief());
-        assertFalse(upgraded.isReusable());
-    }
-
     private void assertSafeMinutes(long minutes) {
         assertTrue(lease.isSafe());
         assertEquals(minutes, Math.round((double) lease.safeMillis() / MINUTE_MILLIS));
     }
 
     private static Lease.Renewal renewal(long ageMinutes, Status status) {
-        return new Lease.Renewal(minutesAgo(ageMinutes), status != Status.LOST, 12,
+        return new Lease.Renewal(minutesAgo(ageMinutes), status != Status.LOST,
                 new Verdict(status, status == Status.HELD ? 7 : 0), 0, 1);
     }
 

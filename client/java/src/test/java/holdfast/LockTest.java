@@ -79,13 +79,9 @@ class LockTest extends ServerTestBase {
     }
 
     @Test
-    void electionsAndOlderClustersRejectAMaximumHoldTime() throws Exception {
+    void electionsRejectAMaximumHoldTime() throws Exception {
         LockOptions limited = LONG_TTL.atMost(LIMIT);
         assertInvalid("atMost", () -> client.campaign(name, "value", limited));
-        try (var member = new ScriptedMember(); var old = member.client()) {
-            var request = old.async().lock(name, limited);
-            assertEquals("not_enabled", assertFails(RejectedException.class, request).code());
-        }
     }
 
     @Test

@@ -2,11 +2,9 @@ package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.ScriptedMember.Request;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
@@ -14,10 +12,9 @@ import org.junit.jupiter.api.Test;
 /** The parts of the reasons that the conformance suite does not reach. */
 class ReasonsTest extends ServerTestBase {
     private static final String RELEASE = "locks/release";
-    private static final String DEREGISTER = "registry/deregister";
 
     @Test
-    void aReleaseRepeatsItsReasonUntilTheReasonIsRejected() throws Exception {
+    void aRepeatedReleaseHasTheLastReasonInValidForm() throws Exception {
         try (var member = new ScriptedMember(); var owner = member.client()) {
             member.intercept(RELEASE);
             var request = owner.async().lock(name, LONG_TTL);
@@ -28,33 +25,9 @@ class ReasonsTest extends ServerTestBase {
             Future<Void> closed = lock.closeAsync();
             member.next(RELEASE).reject(504, "unknown");
             Request repeated = member.next(RELEASE);
-            repeated.reject(501, "not_enabled");
-            Request plain = member.next(RELEASE);
-            plain.reject(409, "not_holder"); // The ambiguous attempt has released the lock.
+            repeated.reject(409, "not_holder"); // The ambiguous attempt has released the lock.
             await(closed);
             assertEquals("?" + "😀".repeat(199), repeated.body().get("reason").text("text"));
-            assertFalse(plain.body().has("reason"));
-        }
-    }
-
-    @Test
-    void aDeregistrationDropsItsReasonBeforeItsSequenceNumber() throws Exception {
-        try (var member = new ScriptedMember(); var owner = member.client()) {
-            member.intercept(DEREGISTER);
-            var registration = owner.register(name, Instance.of("one", "127.0.0.1", 8081),
-                    RegisterOptions.defaults().ttl(Duration.ofMinutes(10)));
-            registration.markFailed("no database");
-            Future<Void> drained = registration.drainAsync(Duration.ZERO);
-            Request first = member.next(DEREGISTER);
-            first.reject(400, "invalid_argument");
-            Request second = member.next(DEREGISTER);
-            second.reject(400, "invalid_argument");
-            Request third = member.next(DEREGISTER);
-            member.accept(third);
-            await(drained);
-            assertEquals("no database", first.body().get("reason").text("text"));
-            assertTrue(second.body().has("sequence") && !second.body().has("reason"));
-            assertFalse(third.body().has("sequence") || third.body().has("reason"));
         }
     }
 
@@ -87,10 +60,6 @@ class ReasonsTest extends ServerTestBase {
             });
             await(started);
             job.cancel(true);
-            assertFalse(member.next(RELEASE).body().has("reason"));
-
-            member.restoreOldRelease();
-            start(member, owner, failing);
             assertFalse(member.next(RELEASE).body().has("reason"));
         }
     }

@@ -77,13 +77,11 @@ class RenewalsTest extends ServerTestBase {
     }
 
     @Test
-    void aRenewalReportsTheGrantToAWaiterOnAnyRequestAndThenTheLoss() throws Exception {
+    void aRenewalReportsTheGrantToAWaiterAndThenTheLoss() throws Exception {
         try (var member = new ScriptedMember(); var waiter = clock.client(member.builder())) {
             var request = waiter.async().lock(name, LONG_TTL);
-            member.next(ENQUEUE).grant(0);
-            member.next("streams/watch").start().emit("ended",
-                    Json.object().put("id", "0").put("error", Json.object().put("code", "not_enabled")));
-            long attempt = member.next("streams/acquire").start().body().get("acquire").number("attempt");
+            long attempt = member.next(ENQUEUE).grant(0).number("attempt");
+            member.next("streams/watch").start();
             member.judge("held", 7);
             assertEquals(new Belief(attempt, 0, false), nextBelief(member));
             Lock lock = await(request);

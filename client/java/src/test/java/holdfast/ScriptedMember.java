@@ -62,7 +62,6 @@ final class ScriptedMember implements AutoCloseable {
     private final Set<String> intercepted = ConcurrentHashMap.newKeySet();
     private final AtomicLong leases = new AtomicLong();
     private final FakeMember http;
-    private volatile long level = 12;
     private volatile Json verdict = Json.object();
 
     ScriptedMember() throws IOException {
@@ -71,11 +70,7 @@ final class ScriptedMember implements AutoCloseable {
             var request = read(exchange);
             Json body = request.body();
             String method = path.equals("leases/keepAlive") && body.list("leases").isEmpty() ? PROBE : path;
-            if (level < 12
-                    && (body.has("claims") || body.has("sequence") || body.get("acquire").has("sequence"))) {
-                request.reject(400, "invalid_argument");
-                return;
-            } else if (method.equals(PROBE) && !intercepted.contains(PROBE)) {
+            if (method.equals(PROBE) && !intercepted.contains(PROBE)) {
                 request.reject(503, "unavailable");
             } else if (!body.has("acquire") && !body.has("watches") && !intercepted.contains(method)) {
                 accept(request);
@@ -92,16 +87,6 @@ final class ScriptedMember implements AutoCloseable {
         intercepted.remove(method);
     }
 
-    /** Acts like release 0.5.0 from now on, which rejects the fields of feature level 12. */
-    void restoreOldRelease() {
-        level = 0;
-    }
-
-    ScriptedMember atLevel(long featureLevel) {
-        level = featureLevel;
-        return this;
-    }
-
     /** Sets the verdict on every claim in later renewals. */
     void judge(String status, long token) {
         verdict = Json.object().put("status", status).put("token", token);
@@ -110,16 +95,17 @@ final class ScriptedMember implements AutoCloseable {
     /** Responds with success. A renewal reports the sequence number 1 for each lease. */
     void accept(Request request) throws IOException {
         Json body = request.body();
-        Json response = Json.object().putIf(level > 0, "featureLevel", level);
+        Json response = Json.object();
         if (body.has("leases")) {
             int count = body.list("leases").size();
             List<Json> verdicts = body.list("claims").stream()
                     .map(claim -> claim.has("attempt") ? verdict : Json.object()).toList();
             boolean isLost = verdicts.stream().anyMatch(one -> one.text("status").equals("lost"));
             response.put("ttlMs", Collections.nCopies(count, isLost ? 0 : 1)).put("claims", verdicts)
-                    .putIf(level > 0, "sequences", Collections.nCopies(count, 1));
+                    .put("sequences", Collections.nCopies(count, 1));
         } else if (body.has("ttlMs")) {
-            response.put("lease", leases.incrementAndGet()).put("ttlMs", body.get("ttlMs"));
+            response.put("lease", leases.incrementAndGet()).put("ttlMs", body.get("ttlMs"))
+                    .put("featureLevel", 14);
         } else if (body.has("token")) {
             response.put("token", SHARED_TOKEN);
         }

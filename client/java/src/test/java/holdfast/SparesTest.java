@@ -23,7 +23,7 @@ class SparesTest extends ServerTestBase {
 
     @BeforeEach
     void useScriptedMember() throws Exception {
-        member = new ScriptedMember().atLevel(13);
+        member = new ScriptedMember();
         client.close();
         client = clock.client(member.builder());
     }
@@ -78,23 +78,11 @@ class SparesTest extends ServerTestBase {
     }
 
     @Test
-    void anOlderClusterHasNoSpare() throws Exception {
-        member.atLevel(12);
-        long idle = lease(cycle(LONG_TTL));
-        idleFor(1000);
-        assertRevoked(idle);
-    }
-
-    @Test
-    void aRevivedClaimOrALowerLevelEndsASpare() throws Exception {
+    void aRevivedClaimEndsASpare() throws Exception {
         long revived = lease(cycle(LONG_TTL));
         member.judge("lost", 0);
         renew();
         assertRevoked(revived);
-        long lowered = lease(cycle(LONG_TTL));
-        member.atLevel(12).judge("absent", 0);
-        renew();
-        assertRevoked(lowered);
     }
 
     @Test

@@ -86,7 +86,8 @@ class TimingTest extends ServerTestBase {
         Request first = member.next(GRANT);
         clock.advance(times.pause);
         first.reject(503, "unavailable");
-        member.next(GRANT).respond(200, Json.object().put("lease", 1).put("ttlMs", times.ttl));
+        member.next(GRANT).respond(200,
+                Json.object().put("lease", 1).put("ttlMs", times.ttl).put("featureLevel", 14));
         Request enqueue = member.next(ENQUEUE);
         clock.advance(times.pause);
         enqueue.grant(7);

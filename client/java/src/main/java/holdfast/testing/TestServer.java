@@ -67,8 +67,7 @@ public final class TestServer implements AutoCloseable {
             process = spawn(program, log, arguments);
             endpoint = readEndpoint(process);
             if (endpoint == null) {
-                throw new IOException("holdfastd --dev has exited or was not ready within a minute. "
-                        + "TestServer needs holdfastd 0.6.0 or later.\n"
+                throw new IOException("holdfastd --dev has exited or was not ready within a minute.\n"
                         + new String(Files.readAllBytes(log), UTF_8));
             }
             return new TestServer(process, endpoint);
