@@ -1,7 +1,7 @@
 // The Clients view. The tests run in order, and the later tests use authentication.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MARKUP, checkView, eventually, expectFailedRequests, openPage, startCluster } from "./harness.mjs";
+import { MARKUP, checkView, eventually, openPage, startCluster } from "./harness.mjs";
 import { expectRows, expectText, rowsOf } from "./page_text.mjs";
 
 const cluster = await startCluster();
@@ -87,18 +87,6 @@ test("every field of a report is shown, with its text as text", async (t) => {
   const longer = page.waitForRequest((request) => request.postData()?.includes('"limit":500'));
   await page.getByRole("link", { name: "Show up to 500 rows" }).click();
   await longer;
-});
-
-test("an older member is explained without an error", async (t) => {
-  const page = await openPage(t, cluster, "#/keys");
-  const methods = /v1\/cluster\/(clients|quotas)$/;
-  expectFailedRequests(page, methods);
-  await page.route(methods, async (route) => {
-    await route.fulfill({ response: await route.fetch({ url: `${route.request().url()}Unknown` }) });
-  });
-  await page.getByRole("link", { name: "Clients", exact: true }).click();
-  await page.getByText("This member does not report its clients").waitFor();
-  assert.doesNotMatch(await page.getByRole("main").innerText(), /could not|Quotas/);
 });
 
 test("an operator sees all users, selects a user, and sees an ended token", async (t) => {

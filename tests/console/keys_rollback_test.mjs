@@ -136,11 +136,11 @@ test("a member with a lower limit needs a split rollback, which reports how far 
   await limited.cli("quota", "set", "team", "keys:large/", "--memory", "1MiB");
   await put(limited, keys.at(-1), "newer");
   await button(dialog, "Roll back 200 keys").click();
-  await dialog.getByText("At least 128 of 200 keys were rolled back").waitFor();
+  await dialog.getByText("At least 100 of 200 keys were rolled back").waitFor();
   await assertStored(limited, keys.at(-1), "newer");
 
   await button(dialog, "Refresh preview").click();
-  await button(dialog, "Roll back 72 keys").click();
+  await button(dialog, "Roll back 100 keys").click();
   await dialog.waitFor({ state: "detached" });
   assert.deepEqual(await countWrites(limited, "large/"), { keys: 200, revisions: 2 });
   await assertStored(limited, keys.at(-1), "old");

@@ -64,20 +64,3 @@ test("the editor of a new key describes each rule in the words of the member's e
     await expectRules(page, [`${text} for ${scope}`]);
   }
 });
-
-test("a member without rules shows an ordinary editor", async (t) => {
-  await setRule({ key: "old/key" }, { type: "int" });
-  const page = await openPage(t, cluster, "#/keys/old/key");
-  const method = /v1\/config\/rules$/;
-  expectFailedRequests(page, method);
-  await page.route(method, async (route) => {
-    await route.fulfill({ response: await route.fetch({ url: `${route.request().url()}Unknown` }) });
-  });
-  await Promise.all([page.waitForResponse(method), button(page, "Create this key").click()]);
-  await draft(page).fill("1");
-  await button(page, "Review changes").click();
-  await button(page, "Save").waitFor();
-  assert.doesNotMatch(await page.getByRole("main").innerText(), /rule|could not|no method/i);
-  await save(page);
-  await assertStored(cluster, "old/key", "1");
-});

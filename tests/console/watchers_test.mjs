@@ -110,7 +110,7 @@ test("hidden watchers, a missing member and a denial are explained", async (t) =
   const page = await openPage(t, leader, "#/keys/team/", { login });
   await button(page, "List watchers").click();
   await exactly(page, "1 hidden").waitFor();
-  await page.getByText(`did not respond or are too old: ${stopped.name}`).waitFor();
+  await page.getByText(`did not respond: ${stopped.name}`).waitFor();
   assert.match(await rows(page).innerText(), /^mine\s.*\sana\s/s);
   await checkView(page, "watchers-incomplete");
 
@@ -118,14 +118,4 @@ test("hidden watchers, a missing member and a denial are explained", async (t) =
   await page.route(METHOD, (route) => route.continue({ postData: { keys: [{ prefix: "other/" }] } }));
   await button(page, "Refresh").click();
   await page.getByText("You have no permission to list these watchers").waitFor();
-});
-
-test("a member without the method is explained", async (t) => {
-  const page = await openPage(t, cluster, "#/keys");
-  expectFailedRequests(page, METHOD);
-  await page.route(METHOD, async (route) => {
-    await route.fulfill({ response: await route.fetch({ url: `${route.request().url()}Unknown` }) });
-  });
-  await button(page, "List watchers").click();
-  await page.getByText("This member cannot list watchers").waitFor();
 });

@@ -4,6 +4,6 @@ export { useConnection, useStale } from "./connection";
 export { type Live, useLive, useWatch } from "./live";
 export { collect, type Collected } from "./pages";
 export { type Access, can, canPrefix, keyRangeOf, type Kind, scopes } from "./permissions";
-export { ifSupported, isUnknownMethod, read } from "./read";
+export { read } from "./read";
 export { useSession } from "./session";
 export type { ApiError, Bytes, Int64, Outcome, Request, Response, Schemas, Watch, WatchEvent } from "./types";

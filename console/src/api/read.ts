@@ -58,18 +58,3 @@ export async function read<M extends Method>(
   if (outcome.status !== "ok") throw new RequestError(outcome.error);
   return outcome.value;
 }
-
-/** An unknown method has no error code of its own. */
-export function isUnknownMethod({ message }: { message: string }): boolean {
-  return message.startsWith("there is no method");
-}
-
-/** Returns null if the member is too old to have the method. */
-export async function ifSupported<T>(reading: Promise<T>): Promise<T | null> {
-  try {
-    return await reading;
-  } catch (thrown) {
-    if (thrown instanceof RequestError && isUnknownMethod(thrown)) return null;
-    throw thrown;
-  }
-}

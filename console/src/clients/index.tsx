@@ -1,6 +1,6 @@
 // The Clients view: which users and addresses use the cluster, their tokens, and the quotas.
 import { can, useLive } from "../api";
-import { Card, Command, Empty, formatName, href, Loaded, Notice, Page, useRoute } from "../ui";
+import { Command, formatName, href, Loaded, Notice, Page, useRoute } from "../ui";
 import { Quotas } from "./quotas";
 import { readQuotas, readReport, type Report } from "./store";
 import { Tokens } from "./tokens";
@@ -18,7 +18,7 @@ function Tables({ report: { accounts, addresses, prefixes, tokens, missing } }: 
       {missing.length > 0 && (
         <Notice tone="warn" title="The report is incomplete">
           The clients of {missing.map(formatName).join(", ")} are missing. A member is missing if it does not
-          respond or runs an older version.
+          respond.
         </Notice>
       )}
       <Tokens tokens={tokens} />
@@ -27,16 +27,6 @@ function Tables({ report: { accounts, addresses, prefixes, tokens, missing } }: 
       {addresses.some(({ user }) => user !== "") && <Addresses rows={addresses} />}
       <Prefixes rows={prefixes} />
     </>
-  );
-}
-
-function OlderMember() {
-  return (
-    <Card>
-      <Empty icon="user" title="This member does not report its clients">
-        <p>The member runs an older version. Upgrade the member to see clients and quotas.</p>
-      </Empty>
-    </Card>
   );
 }
 
@@ -62,8 +52,8 @@ export function ClientsView() {
           <code>read cluster</code>.
         </p>
       )}
-      <Loaded live={live}>{(data) => (data ? <Tables report={data} /> : <OlderMember />)}</Loaded>
-      {report !== null && user === "" && <Quotas live={quotas} />}
+      <Loaded live={live}>{(data) => <Tables report={data} />}</Loaded>
+      {user === "" && <Quotas live={quotas} />}
       {report && (
         <div class="spread">
           <p class="muted small">

@@ -1,6 +1,6 @@
 // Reads one page of the timeline, and keeps the first page current.
 import { useMemo } from "preact/hooks";
-import { collect, type Collected, type Live, read, type Request, type Schemas, scopes, useLive } from "../api";
+import { collect, type Collected, type Live, read, type Schemas, scopes, useLive } from "../api";
 import { Store, useStore } from "../api/store";
 
 export type Event = Schemas["Events.Event"];
@@ -39,16 +39,6 @@ interface Reading {
   report: (search: Search) => void;
 }
 
-/** Behind a load balancer, a member before 0.7.0 may respond, and it rejects the field `fold`. */
-async function readList(request: Request<"events/list">, fold: boolean, signal: AbortSignal) {
-  try {
-    return await read("events/list", fold ? { ...request, fold } : request, signal);
-  } catch (error) {
-    if (!(error instanceof Error) || !error.message.includes('unknown field "fold"')) throw error;
-    return read("events/list", request, signal);
-  }
-}
-
 async function readEvents(query: Query, after: string, { signal, report }: Reading) {
   const { filter, limit, cursor, fold } = query;
   const startedAt = performance.now();
@@ -61,7 +51,7 @@ async function readEvents(query: Query, after: string, { signal, report }: Readi
   let first: Omit<EventPage, keyof Collected<Event>> | undefined;
   const found = await collect(
     async (page) => {
-      const list = await readList({ filter, after, page }, fold, signal);
+      const list = await read("events/list", { filter, after, page, fold }, signal);
       first ??= { complete: list.complete, newest: list.newest };
       return [list.events, list.page];
     },

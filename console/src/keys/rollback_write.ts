@@ -1,15 +1,6 @@
 // Writes a folder's rollback. Each transaction checks the revision of every key that it changes.
 
-import {
-  type ApiError,
-  call,
-  fromBytes,
-  type Int64,
-  isUnknownMethod,
-  type Outcome,
-  PARTLY_APPLIED,
-  type Schemas,
-} from "../api";
+import { type ApiError, call, fromBytes, type Int64, type Outcome, PARTLY_APPLIED, type Schemas } from "../api";
 import { formatCount, plural } from "../ui";
 import { fromKey } from "./key";
 import { otherOrders } from "./rollback_order";
@@ -17,8 +8,6 @@ import type { Difference } from "./rollback_plan";
 
 /** The default and the highest value of `--max-txn-ops`. */
 const MAX_STEPS = 10_000;
-/** The default of `--max-txn-ops` before version 0.6.0. */
-const OLD_MAX_STEPS = 128;
 /** The default of `--max-request-bytes`. */
 const MAX_BYTES = 1.5 * (1 << 20);
 
@@ -40,12 +29,10 @@ function firstPart(changes: Difference[], maxSteps: number): Difference[] {
   return part;
 }
 
-function stepOf({ key, current, target }: Difference): Schemas["Config.Step"] {
+function stepOf({ key, target }: Difference): Schemas["Config.Step"] {
   if (!target) return { delete: { range: { key: fromKey(key) } } };
-  const put = { key: fromKey(key), value: fromBytes(target.value), lease: target.lease };
-  // Setting flags needs feature level 10, so unchanged flags are not sent.
-  const { flags } = target;
-  return { put: flags === (current?.flags ?? 0) ? put : { ...put, replaceFlags: true, flags } };
+  const { value, lease, flags } = target;
+  return { put: { key: fromKey(key), value: fromBytes(value), lease, replaceFlags: true, flags } };
 }
 
 /** Acquiring a key changes its revision, so the comparisons also protect a key that has become held. */
@@ -88,7 +75,7 @@ async function sendInParts<T>(
       sent += part.length;
       if (sent === changes.length) return [outcome, sent];
     } else if (isTooLarge(outcome) && part.length > 1) {
-      maxSteps = part.length > OLD_MAX_STEPS ? OLD_MAX_STEPS : part.length >> 1;
+      maxSteps = part.length >> 1;
     } else {
       return [outcome, sent];
     }
@@ -101,7 +88,6 @@ interface Verdict {
   warnings: string[];
 }
 
-/** A leader without dry runs reports neither an error nor a warning. */
 async function dryRun(changes: Difference[]): Promise<Verdict> {
   let earlier: Schemas["Config.Growth"][] = [];
   const warnings = new Set<string>();
@@ -113,8 +99,7 @@ async function dryRun(changes: Difference[]): Promise<Verdict> {
     const message = outcome.value.violations[0]?.message;
     return message ? { status: "failed", error: { code: "invalid_argument", message } } : outcome;
   });
-  const passes = last.status === "ok" || last.error.code === "not_enabled" || isUnknownMethod(last.error);
-  return { error: passes ? undefined : last.error, warnings: [...warnings] };
+  return { error: last.status === "ok" ? undefined : last.error, warnings: [...warnings] };
 }
 
 /**

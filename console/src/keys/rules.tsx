@@ -1,7 +1,7 @@
 // The rules that the cluster enforces for a key.
 
 import { useEffect } from "preact/hooks";
-import { collect, ifSupported, read, type Schemas, useLive } from "../api";
+import { collect, read, type Schemas, useLive } from "../api";
 import { formatName, Notice } from "../ui";
 import { formatKey, fromKey, type Key, toKey } from "./key";
 
@@ -40,24 +40,23 @@ function ruleText({ type, min, max, allowed, noDelete }: Rule): string {
   return text;
 }
 
-/** Returns the rules from the widest scope to the narrowest. A member that is too old has no rules. */
+/** Returns the rules from the widest scope to the narrowest. */
 async function readRules(name: Key, signal: AbortSignal): Promise<Rule[]> {
   // The rules that contain the key are listed before the rules of longer keys, which start after the key.
   const request = { prefix: fromKey(name), page: { limit: MAX_RULES_PER_KEY } };
-  const list = await ifSupported(read("config/rules", request, signal));
-  return list?.rules.filter(({ range }) => boundsOf(range).begin <= name) ?? [];
+  const list = await read("config/rules", request, signal);
+  return list.rules.filter(({ range }) => boundsOf(range).begin <= name);
 }
 
 /** Returns a test for the keys of the folder that are under a no-delete rule. */
 export async function readProtection(folder: Key, signal: AbortSignal): Promise<(key: Key) => boolean> {
-  const reading = collect(
+  const { items: rules } = await collect(
     async ({ cursor }) => {
       const list = await read("config/rules", { prefix: fromKey(folder), page: { cursor } }, signal);
       return [list.rules, list.page];
     },
     { limit: Infinity },
   );
-  const rules = (await ifSupported(reading))?.items ?? [];
   const scopes = rules.filter(({ noDelete }) => noDelete).map(({ range }) => boundsOf(range));
   return (key) => scopes.some(({ begin, end }) => begin <= key && (end === "" || key < end));
 }

@@ -74,12 +74,10 @@ export type Swap = { saved: true; revision: Int64 } | { saved: false; current: E
 export async function compareAndSwap(key: Key, base: Entry | undefined, value: Uint8Array, flags?: Int64) {
   const range = { key: fromKey(key) };
   const put = { key: range.key, value: fromBytes(value), keepLease: base !== undefined };
-  // Setting flags needs feature level 10, so unchanged flags are not sent.
-  const replaceFlags = flags !== undefined && flags !== (base?.flags ?? 0);
   const outcome = await call("config/transact", {
     transaction: {
       compares: [{ range, modRevision: base?.revision ?? 0 }],
-      then: [{ put: replaceFlags ? { ...put, replaceFlags, flags } : put }],
+      then: [{ put: flags === undefined ? put : { ...put, replaceFlags: true, flags } }],
       otherwise: [{ get: { range } }],
     },
   });

@@ -27,7 +27,7 @@ function countVoters({ members }: Snapshot): { total: number; available: number;
 
 /**
  * Returns how many more voters may fail, or -1 without a quorum. The voters are counted here only if the
- * member reports no value, because it is older or because the user may not read the cluster's status.
+ * member reports no value, because the user may not read the cluster's status.
  */
 function toleranceOf(snapshot: Snapshot): number {
   const { available, quorum } = countVoters(snapshot);
@@ -137,7 +137,7 @@ export function problemsOf({ members, leader }: Snapshot): Problem[] {
 export function remarksOf({ members }: Snapshot): string[] {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const remarks = statuses.flatMap(({ name, sharedCa }) => (sharedCa ? `${name}: ${sharedCa}` : []));
-  const versions = new Set(statuses.map(({ version }) => version || "an older version"));
+  const versions = new Set(statuses.map(({ version }) => version));
   if (versions.size > 1) {
     remarks.push(`The members run different versions (${[...versions].join(", ")}). Complete the upgrade.`);
   }

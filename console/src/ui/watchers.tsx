@@ -2,7 +2,7 @@
 // That rules out `useLive`, which also loads after a reconnection and when the tab becomes visible.
 
 import { useEffect, useState } from "preact/hooks";
-import { type ApiError, call, isUnknownMethod, type Outcome, type Request, type Response } from "../api";
+import { type ApiError, call, type Outcome, type Request, type Response } from "../api";
 import { useSession } from "../api";
 import { Button, Segmented } from "./controls";
 import { formatCount, formatName, formatTime, plural } from "./format";
@@ -86,9 +86,6 @@ function List({ subject, problemsOnly }: { subject: Subject; problemsOnly: boole
 }
 
 function Failure({ error }: { error: ApiError }) {
-  if (isUnknownMethod(error)) {
-    return <Notice tone="info">This member cannot list watchers. Upgrade the member to list them.</Notice>;
-  }
   const isDenied = error.code === "permission_denied";
   const title = isDenied ? "You have no permission to list these watchers" : "The list could not be loaded";
   return <Notice tone="bad" title={title}>{sentence(error.message)}</Notice>;
@@ -112,7 +109,7 @@ function Summary({ report: { total, rejecting, hidden, missing }, atMs }: { repo
       )}
       {missing.length > 0 && (
         <Notice tone="warn" title="The list and the counts are incomplete">
-          These members did not respond or are too old: {missing.map(formatName).join(", ")}
+          These members did not respond: {missing.map(formatName).join(", ")}
         </Notice>
       )}
     </>

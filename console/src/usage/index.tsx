@@ -75,7 +75,7 @@ function NothingStored({ prefix }: { prefix: Bytes }) {
 function Rankings({ report: { usage, memory }, prefix }: { report: Report; prefix: Bytes }) {
   // Leases have no names, so a prefix does not filter them.
   const kinds = KINDS.filter(({ field }) => prefix === "" || field !== "leases").flatMap((kind) => {
-    const list = usage[kind.field]; // An older member reports no runs.
+    const list = usage[kind.field]; // The schema declares `runs` as optional.
     return list ? [{ ...kind, list }] : [];
   });
   const used = kinds.filter(({ list }) => list.largest.length > 0);
