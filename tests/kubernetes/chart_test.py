@@ -36,12 +36,12 @@ class Chart(unittest.TestCase):
         release.kubelet.images["holdfast"] = self.image
         release.kubelet.images["rclone/rclone"] = machine_image(release.dir, pathlib.Path(self.rclone).parent)
         if old_programs := os.environ.get("HOLDFAST_OLD_BIN"):
-            release.kubelet.images["holdfast:0.5.0"] = machine_image(release.dir, pathlib.Path(old_programs))
+            release.kubelet.images["holdfast:previous"] = machine_image(release.dir, pathlib.Path(old_programs))
         return release
 
     def test_routine_operations_fail_no_write_and_keep_a_lock(self):
         with self.release("routine") as release:
-            release.install("users.enabled=true", chart=OLD_CHART)
+            release.install("users.enabled=true", "image.tag=previous", chart=OLD_CHART)
             self.assertEqual(release.ready_pods(), member_names(3))
             self.assertIn(b"authentication required", release.run("put", "key", "value").err)
             self.assert_admission_rejects_an_unrestricted_pod(release)
@@ -69,7 +69,7 @@ class Chart(unittest.TestCase):
     def upgrade_only_the_chart(self, release):
         """With --reuse-values, the new values do not even have their defaults."""
         pods, voters = release.pod_ids(), release.voters()
-        release.helm("upgrade", "holdfast", CHART, "--reuse-values", "--wait", "--set=image.tag=0.5.0")
+        release.helm("upgrade", "holdfast", CHART, "--reuse-values", "--wait")
         release.await_pods(3)
         self.assertFalse(set(pods.values()) & set(release.pod_ids().values()), "every pod was replaced")
         self.assertEqual(release.voters(), voters)

@@ -10,7 +10,7 @@ from cluster import BIN
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 CHART = TREE / "packaging/helm/holdfast"
-# The released chart, from `helm package`.
+# A released chart, from `helm package`. An installation of any released chart must accept the current chart.
 OLD_CHART = TREE / "tests/kubernetes/holdfast-0.5.0.tgz"
 PACKAGES = ("kubernetes-server=1.34", "kubernetes-client=1.34", "kubernetes-helm=4")
 

@@ -56,7 +56,7 @@ def secret_keys(pod):
             for item in volume["secret"]["items"]}
 
 
-def run_resize_hook(target, running, version="0.6.0", can_stop=0):
+def run_resize_hook(target, running, can_stop=0):
     """Runs the hook's script with a mock of the holdfast command. `running` is the data of the installed ConfigMap.
 
     Returns: the exit status, and the `member` commands that ran.
@@ -67,7 +67,6 @@ def run_resize_hook(target, running, version="0.6.0", can_stop=0):
             (directory / key).write_text(value)
         (directory / "calls").touch()
         mock = f"""holdfast() {{
-            [ $1 != version ] || {{ echo holdfast {version}; return; }}
             echo $2 >>calls
             [ $2 != can-stop ] || return {can_stop}
         }}
@@ -212,11 +211,11 @@ class Values(unittest.TestCase):
         values = {"users": {"enabled": True}, "dns": {"enabled": True, "user": "dns"}, "storage": {"className": "fast"},
                   "tls": {"client": {"existingSecret": "a", "requireClientCert": True}, "peer": {"existingSecret": "b"}},
                   "backups": {"enabled": True, "volume": {"emptyDir": {}}}, "restore": {"path": "a"}, "forceNewCluster": "holdfast-1",
-                  "serviceMonitor": {"enabled": True}, "image": {"tag": "0.5.0"}}
+                  "serviceMonitor": {"enabled": True}, "image": {"tag": "previous"}}
         old, new = Rendered(chart=OLD_CHART, **values), Rendered(**values)
         self.assertEqual(new.keys(), old.keys())
         self.assertEqual(new.stateful_set["spec"] | {"template": None}, old.stateful_set["spec"] | {"template": None})
-        self.assertEqual([word.replace("$(POD_NAMESPACE)", "shop") for word in new.args], old.args, "version 0.5.0 rejects new options")
+        self.assertEqual([word.replace("$(POD_NAMESPACE)", "shop") for word in new.args], old.args, "a release rejects new options")
 
         with tempfile.TemporaryDirectory() as directory:  # `helm upgrade --reuse-values` replaces the defaults with the old ones.
             chart = shutil.copytree(CHART, pathlib.Path(directory, "holdfast"))
@@ -243,7 +242,6 @@ class Values(unittest.TestCase):
                 self.assertEqual(run_resize_hook(target, data, can_stop=4), expected)
         self.assertEqual(run_resize_hook(changed, running), (0, ["can-stop", "resize"]))
         self.assertEqual(run_resize_hook(changed, running, can_stop=3), rejected)
-        self.assertEqual(run_resize_hook(changed, running, version="0.5.0", can_stop=2), unchecked)
 
     def test_the_cron_job_and_its_first_run_load_the_keys_of_every_issuer(self):
         self.assertNotIn("CronJob", {kind for kind, _ in Rendered(users={"enabled": True})})

@@ -1,8 +1,8 @@
 {{/*
 The members' pod template.
 
-holdfastd rejects unknown arguments but ignores unknown variables. An option that version 0.5.0 lacks is therefore a variable,
-unless the user has asked for it with a value.
+holdfastd rejects unknown arguments but ignores unknown variables. An option that the previous release lacks is therefore a
+variable, unless the user has asked for it with a value.
 */}}
 {{- define "holdfast.podTemplate" -}}
 {{- $name := include "holdfast.name" . }}

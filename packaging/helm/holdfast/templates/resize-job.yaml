@@ -13,8 +13,6 @@ set -e
 running=$(cat /etc/holdfast/size/pod-template 2>/dev/null || true)
 if [ "$running" = stopped ] || [ "$running" = {{ include "holdfast.podTemplateHash" . }} ]; then
   echo "this change restarts no member"
-elif holdfast version | grep -q '^holdfast 0\.5\.'; then
-  echo "version 0.5 cannot check the quorum"
 elif ! holdfast member can-stop --rolling {{ include "holdfast.name" . }}-{{ sub (int .Values.replicas) 1 }}; then
   echo "the pods were not changed; fix the problem above, or upgrade with --set skipQuorumCheck=true" >&2
   exit 1
