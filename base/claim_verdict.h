@@ -8,11 +8,6 @@
 /// Ref: docs/internals/client-protocol.md, "Renewing a claim"
 namespace holdfast {
 
-/// The feature level from which the cluster judges claims and orders the requests of a lease.
-constexpr std::uint16_t kJudgedClaimsLevel = 12;
-/// The feature level of spare leases, deferred runs and maximum hold times.
-constexpr std::uint16_t kDeferredRunsLevel = 13;
-
 struct ClaimBelief {
   std::uint64_t attempt = 0;    ///< zero: the lease has no claim
   Token token = {};             ///< zero: the application has not received a grant

@@ -46,7 +46,6 @@ constexpr std::chrono::days kMaxKeyOverlap{366};
 
 // What crosses a wire.
 constexpr std::size_t kMaxEntryBytes = 16 * kMiB;
-constexpr std::size_t kMaxEntryBytesOfFirstRelease = 2 * kMiB;
 constexpr std::size_t kMaxClientFrameBytes = 4 * kMiB;   // to a member, unless options allow larger requests
 constexpr std::size_t kMaxAnswerFrameBytes = 32 * kMiB;  // to a client
 constexpr std::size_t kMaxPeerFrameBytes = 32 * kMiB;
@@ -73,17 +72,14 @@ constexpr std::size_t kMaxPendingProposalBytes = 64 * kMiB;
 constexpr std::size_t kSessionWindow = 1024;       // outcomes of one session kept until acknowledged
 constexpr std::size_t kExpiryBatch = 256;          // leases ended by one command
 constexpr std::size_t kRemovedAtOnce = 1'000'000;  // keys and other things removed by one command
-// The same in a cluster with members of the first release:
+// The same for the log entries of the first release:
 constexpr std::size_t kLeaseEndBatch = 1024;
-constexpr std::size_t kDeleteBatch = 10'000;
 
-static_assert(kMaxRequestBytes < kMaxEntryBytesOfFirstRelease);
 static_assert(kMostRequestBytes < kMaxEntryBytes);
-static_assert(kMaxEntryBytesOfFirstRelease < kMaxClientFrameBytes);
 static_assert(kMostRequestBytes + kMaxReadPageBytes < kMaxAnswerFrameBytes / 2);  // with what was replaced
 static_assert(kMaxEntryBytes + kMaxAppendBytes < kMaxPeerFrameBytes);
 static_assert(kMaxClientFrameBytes < kMaxPeerFrameBytes);
-static_assert(kMaxReadPageBytes + kMaxRequestBytes < kMaxClientFrameBytes);  // of older clients
+static_assert(kMaxReadPageBytes + kMaxRequestBytes < kMaxClientFrameBytes);
 static_assert(kMaxClientFrameBytes <= kMaxConnectionQueueBytes);
 
 /// A restore raises revisions and fencing tokens by at least this number, which is more than a cluster issues

@@ -283,7 +283,8 @@ bool is_healthy_or_starting(const client::EndpointHealth& endpoint) {
   const std::string& name = endpoint.conditions.front().name;
   if (name == "unreachable") return endpoint.failure == client::EndpointHealth::Failure::kConnectionRefused;
   return name == "no_cluster" || name == "not_a_member" || name == "waits_for_founders" ||
-         name == "no_leader" || name == "awaits_users" || name == "behind" || name == "not_voting";
+         name == "no_leader" || name == "awaits_users" || name == "migrating" || name == "behind" ||
+         name == "not_voting";
 }
 
 /// Repeats the check within the timeout while members may be starting.

@@ -1,4 +1,6 @@
 #include "node/condition.h"
+
+#include "base/served_level.h"
 #include "base/text.h"
 
 namespace holdfast::node {
@@ -42,6 +44,13 @@ Condition waits_for_founders(const Facts& facts) {
               "that omits them"};
 }
 
+Condition migrating(const Facts& facts) {
+  return {std::string(kMigrating), "serves no clients until a quorum has raised the feature level from " +
+                                       std::to_string(facts.old_level) + " to " +
+                                       std::to_string(kOldestServedLevel) + "; " +
+                                       std::string(kUpgradeProcedure)};
+}
+
 /// Omits Space::free_bytes, which is as old as the last change of the level.
 std::string space_reason(const Space& space) {
   if (space.left == raft::DiskSpace::kNone) {
@@ -76,7 +85,7 @@ std::string in_doubt_reason(const Facts& facts) {
   return "the last write to its log was torn or damaged, so it may have forgotten an acknowledged write; it "
          "waits for a leader or for " +
          awaited +
-         "; start all absent members, and upgrade those older than 0.5.0. If a member is permanently lost, "
+         "; start all absent members. If a member is permanently lost, "
          "start this member once with "
          "--accept-older-copy, which can erase that write";
 }
@@ -104,9 +113,9 @@ std::vector<Condition> conditions_of(const Facts& facts) {
   if (facts.awaits_users) {
     found.push_back({std::string(kAwaitsUsers),
                      "serves no clients until it has the cluster's initial users; if this persists in a new "
-                     "cluster, start all "
-                     "initial members, and start none with --hold-feature-level"});
+                     "cluster, start all initial members"});
   }
+  if (facts.old_level != 0) found.push_back(migrating(facts));
   if (facts.space.left != raft::DiskSpace::kEnough) {
     found.push_back({"short_of_space", space_reason(facts.space)});
   } else if (facts.snapshot_missing_bytes > 0) {

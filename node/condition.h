@@ -16,8 +16,9 @@ namespace holdfast::node {
 
 /// Of a member that is to be brought up to date before it counts.
 constexpr std::string_view kOlderCopy = "older_copy";
-/// A member with this condition must not serve clients.
+// A member with one of these conditions serves no clients.
 constexpr std::string_view kAwaitsUsers = "awaits_users";
+constexpr std::string_view kMigrating = "migrating";
 
 struct Condition {
   std::string name;    ///< for scripts. DO NOT CHANGE: it is part of the API
@@ -47,6 +48,7 @@ struct Facts {
   bool awaits_users = false;                   ///< Options::initial_users may be missing from its state
   std::uint64_t snapshot_missing_bytes = 0;    ///< the disk space to free before it can catch up
   std::optional<std::string> withdrawal = {};  ///< see Node::withdraw()
+  std::uint16_t old_level = 0;                 ///< of data that awaits its migration; otherwise zero
 };
 
 /// The conditions of a member, the gravest first; none: it does its part.

@@ -70,8 +70,6 @@ ClusterTime Node::cluster_time() const { return impl_->cluster_time(impl_->now()
 WallTime Node::wall_time() const { return impl_->wall_clock_.at(impl_->ports_.loop.recent()); }
 
 std::optional<milliseconds> Node::lock_pause_left() const {
-  if (impl_->lock_pause_.delays_service())
-    return std::chrono::ceil<milliseconds>(impl_->lock_pause_.due() - impl_->now());
   const auto until = machine().locks().paused_until();
   return until && is_leader() ? std::optional(*until - cluster_time()) : std::nullopt;
 }
@@ -130,6 +128,8 @@ Facts Node::Impl::facts() const {
                            raft::find_member(membership, options_.raft.self)->is_to_vote;
   facts.awaited_founders = driver_.awaited_founders();
   facts.awaits_users = awaits_users();
+  if (machine_->feature_level() < kOldestServedLevel && !is_new_cluster(*machine_))
+    facts.old_level = machine_->feature_level();
   facts.rolled_back = driver_.status().rolled_back;
   facts.is_only_voter = !membership.is_joint() && membership.voters.size() == 1 &&
                         raft::is_voter(membership, options_.raft.self);

@@ -80,9 +80,9 @@ class Node {
   // --- Calls of the door (rpc/) ---
 
   /// Checks, stamps, encodes and proposes; `done` runs when the command was applied here.
-  /// Errors: those of state::validate(), kNotLeader, kOverloaded, kDiskFull, kNotEnabled, kStopping (it was
-  /// not proposed); kNotCommitted (another entry took its place); kUnknown (the time is over, or leadership
-  /// was lost, before its fate was known); or the machine's own.
+  /// Errors: those of state::validate(), kNotLeader, kOverloaded, kDiskFull, kNotEnabled, kUnavailable,
+  /// kStopping (it was not proposed); kNotCommitted (another entry took its place); kUnknown (the time is
+  /// over, or leadership was lost, before its fate was known); or the machine's own.
   void propose(state::Operation operation, state::Stamp stamp, Duration timeout,
                Callback<void(state::Reply)> done, std::optional<state::Author> author = {});
   /// Runs the checks of propose(), as if the state had grown by `earlier`, and proposes nothing.
@@ -151,7 +151,7 @@ class Node {
   /// not wait.
   std::vector<std::string> awaited_founders() const;
   bool is_leader() const;
-  /// It leads, and has applied all that earlier leaders committed.
+  /// It leads, and has applied all that earlier leaders committed, and the migration.
   bool is_serving_leader() const;
   /// The newest that it knows.
   Term term() const;

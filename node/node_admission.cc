@@ -20,16 +20,6 @@ std::vector<LeaseId> ends_of(const state::Operation& operation) {
   return {};
 }
 
-/// Members of the first release accept only smaller entries.
-Result<void> check_entry(std::size_t bytes, std::uint16_t feature_level) {
-  if (feature_level >= state::level::kSecondRelease || bytes <= limits::kMaxEntryBytesOfFirstRelease)
-    return {};
-  return fail(Errc::kLimitExceeded, "the request needs " + std::to_string(bytes) +
-                                        " bytes in the log, but the limit is " +
-                                        std::to_string(limits::kMaxEntryBytesOfFirstRelease) +
-                                        " until all members run this version");
-}
-
 /// Calls `attempt(nullptr)`. If a quota or the disk rejects a transaction, tries again with its net effect.
 Result<void> with_credit_if_needed(const state::Command& command, const state::Machine& machine,
                                    const Credits& credits, const auto& attempt) {
@@ -86,8 +76,8 @@ void Node::Impl::propose(state::Command&& command, Duration timeout, Proposals::
   if (!is_leader()) return done(fail(directory_.not_leader()));
   const auto attempt = [&](const NetEffect* net) -> Result<void> {
     if (Result<void> fits = disk_.admit(command, net); !fits) return fits;
-    if (awaits_users() || (is_founding() && !HOLDFAST_SEEDED_BUG(write_before_the_first_revision)))
-      return fail(Errc::kUnavailable, "this new cluster is still initializing; try again");
+    if (needs_migration(*machine_) && !HOLDFAST_SEEDED_BUG(write_before_the_migration))
+      return fail(migration_error());
     return enqueue(command, timeout, done, net);
   };
   if (auto queued = with_credit_if_needed(command, *machine_, credits_, attempt); !queued)
@@ -144,13 +134,12 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
   Result<RuleGuard::Reservation> guarded = rule_guard_.admit(command, is_serving_leader_);
   if (!guarded) return fail(std::move(guarded.error()));
   std::vector<LeaseId> ends = ends_of(operation);
-  first_commands_.queued(operation);
+  epoch_start_.queued(operation);
   const Instant at = now();
   command.time = cluster_time(at);
   command.wall_time = wall_time();
   Result<Blob> entry = state::encode(command);
   if (!entry) return fail(entry.error());
-  if (Result<void> fits = check_entry(entry->size(), machine_->feature_level()); !fits) return fits;
   const bool bounded = timeout.has_value();
   std::size_t growth_bytes = 0;
   Result<ScopeQuotas::Reservation> reservation;
@@ -181,6 +170,10 @@ Result<void> Node::Impl::enqueue(state::Command& command, std::optional<Duration
 Error Node::Impl::rejection(const state::Command& command, Error error) const {
   if (is_serving_leader_ || !command.stamp.session) return error;
   return new_leader_error();
+}
+
+Error Node::Impl::migration_error() {
+  return {Errc::kUnavailable, "the cluster is still starting; try again"};
 }
 
 Error Node::Impl::new_leader_error() {

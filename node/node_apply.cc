@@ -34,6 +34,7 @@ Duration Node::Impl::time_to_apply(const raft::Entry& entry) {
 
 void Node::Impl::apply(const raft::Entry& entry) {
   if (halted_) return;
+  const bool had_old_data = needs_migration(*machine_) && !is_new_cluster(*machine_);
   state::Applied applied = apply_to_machine(entry);
   if (applied.not_understood) return outdated(*applied.not_understood);
   if (applied.compare) send_digest(entry.index);
@@ -45,6 +46,9 @@ void Node::Impl::apply(const raft::Entry& entry) {
   }
   if (duties_.is_in_long_work()) duties_.long_work_ended(now());
   checkpointer_.applied(entry);
+  // With an older checkpoint, a restarted member would serve nothing until it has found a leader.
+  if (had_old_data && !needs_migration(*machine_))
+    ports_.loop.post(lifetime_.guard([this] { write_checkpoint([](const Result<void>&) {}); }));
   proposals_.resolve(entry.index, entry.term, std::move(applied.reply));
   membership_calls_.applied(entry);
   if (entry.membership) {

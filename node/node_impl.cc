@@ -19,8 +19,6 @@ namespace {
 constexpr milliseconds kRetryPause{10};
 // A healthy leader on a busy machine may miss this many heartbeats.
 constexpr int kSilentHeartbeats = 3;
-// How long a new cluster's leader waits for an initial member that has not connected, in election timeouts.
-constexpr int kFoundingTimeouts = 5;
 // A process whose alarm is this late was paused. A shorter delay is covered by Options::busy_until.
 constexpr milliseconds kMinProcessPause{500};
 // Enough to spread the members' checkpoints apart within a few rounds.
@@ -54,7 +52,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
                  std::unique_ptr<state::Machine> machine)
     : options_(std::move(options)),
       ports_(ports),
-      announced_level_(options_.hold_feature_level ? state::held_level(machine->feature_level())
+      announced_level_(options_.hold_feature_level ? std::max(machine->feature_level(), kOldestServedLevel)
                                                    : options_.feature_level),
       machine_(std::move(machine)),
       driver_(options_.raft, std::move(restored), {ports.loop, ports.log_store, ports.transport}, *this),
@@ -63,9 +61,6 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
           [this]() -> const raft::Membership& { return driver_.membership(); },
           [this](MemberId to, raft::ClockReading reading) { driver_.send(to, reading); }),
       proposals_([this](const std::vector<LeaseId>& leases) { ends_decided(leases); }, options_.bounds),
-      first_commands_(
-          *machine_, proposals_, options_.raft.seed, [this] { return wall_clock_.at(now()); },
-          options_.initial_users),
       duties_(
           *machine_, lease_clock_, cluster_clock_,
           [this]() -> const raft::Membership& { return driver_.membership(); },
@@ -73,7 +68,7 @@ Node::Impl::Impl(Options options, Ports ports, raft::Restored restored,
             propose_duty(std::move(operation), std::move(settled));
           },
           options_.history, [this] { return wall_clock_.at(now()); }, options_.busy_until,
-          options_.initial_users, options_.last_known_age, options_.unreachable_after),
+          options_.last_known_age, options_.unreachable_after),
       checkpointer_(
           {{options_.checkpoint_interval, options_.checkpoint_after_bytes, kCheckpointSpreadPercent,
             Random(options_.raft.seed).next()},
@@ -172,8 +167,6 @@ void Node::Impl::on_alarm() {
   if (!shutdown_.withdrawal())
     reporter_.report_quorum(contact_.freshness(now()).leaderless, options_.raft.election_timeout);
   if (shutdown_.due() <= now()) shutdown_.finish();
-  if (founding_wait_.expire(now())) serve_reads();
-  if (lock_pause_.due() <= now()) start_leading();
   settle();
 }
 
@@ -221,9 +214,7 @@ void Node::Impl::peer_connected(MemberId member, std::string client_endpoint, ra
   duties_.member_reached(member, std::move(client_endpoint), feature_level);
   driver_.peer_connected(member, std::move(info));
   sender_.connected(now(), member);
-  repair_.member_connected(member, feature_level);
-  wall_clock_.peer_connected(member, feature_level, now());
-  if (lock_pause_.delays_service()) start_leading();
+  wall_clock_.peer_connected(member, now());
   notify_leader_waiters();
   settle();
 }
@@ -249,7 +240,7 @@ void Node::Impl::space_changed(Space space) {
 
 void Node::Impl::report_overload(milliseconds busy) {
   const MemberId leader = contact_.leader();
-  if (!leader || is_leader() || machine_->feature_level() < state::level::kOverloadReports) return;
+  if (!leader || is_leader()) return;
   driver_.send(leader, raft::OverloadReport{static_cast<std::uint32_t>(busy.count())});
 }
 
@@ -258,9 +249,7 @@ void Node::Impl::report_overload(milliseconds busy) {
 void Node::Impl::linearizable_read(Duration timeout, Reads::Ready ready) {
   if (HOLDFAST_SEEDED_BUG(read_without_asking) && is_serving_leader_) return ready({});
   if (shutdown_.has_begun()) return ready(fail(shutdown_.error()));
-  const bool can_ask = machine_->feature_level() >= state::level::kFollowersRead;
-  if (!is_leader() && (!can_ask || !contact_.leader() || leader_is_silent()))
-    return ready(fail(directory_.not_leader()));
+  if (!is_leader() && (!contact_.leader() || leader_is_silent())) return ready(fail(directory_.not_leader()));
   reads_.add(deadline_of(timeout, now()), std::move(ready));
   post_flush();
 }
@@ -299,6 +288,7 @@ void Node::Impl::change_membership(raft::Membership target, Duration timeout, Me
                                    std::string user) {
   if (shutdown_.has_begun()) return done(fail(shutdown_.error()));
   if (!is_leader()) return done(fail(directory_.not_leader()));
+  if (needs_migration(*machine_)) return done(fail(migration_error()));
   const Instant deadline = deadline_of(timeout, now());
   Result<raft::Accepted> accepted = driver_.change_membership(std::move(target));
   if (accepted) timeline_.membership_requested(std::move(user));
@@ -366,8 +356,11 @@ void Node::Impl::post_flush() {
 void Node::Impl::flush() {
   // A fast writer can outrun the checkpoints. A delay slows it down without failing any request.
   flush_delayed_ = proposals_.any_waiting() && checkpointer_.backlog() == Checkpointer::Backlog::kFull;
-  if (is_serving_leader_ && !flush_delayed_ && (proposals_.any_waiting() || first_commands_.pressing())) {
-    first_commands_.add(cluster_time(now()));
+  if (is_serving_leader_ && !flush_delayed_ && proposals_.any_waiting()) {
+    epoch_start_.add(cluster_time(now()), wall_time());
+    driver_.propose(proposals_.take_waiting());
+  } else if (is_migration_due()) {
+    migration_.queue_next(wall_clock_.at(now()));
     driver_.propose(proposals_.take_waiting());
   }
   if (reads_.can_ask(now())) driver_.confirm_leadership(reads_.ask(now()));
@@ -387,9 +380,7 @@ void Node::Impl::leadership_confirmed(std::uint64_t id, Index read_index) {
 }
 
 void Node::Impl::serve_reads() {
-  // A restored state is not served until its revisions and tokens exceed those of the original cluster.
-  if (machine_->backup_made() != 0 && !HOLDFAST_SEEDED_BUG(read_the_state_of_a_backup)) return;
-  if (is_founding() || awaits_users()) return;
+  if (needs_migration(*machine_) && !HOLDFAST_SEEDED_BUG(read_before_the_migration)) return;
   if (role_ == raft::Role::kLeader && !is_serving_leader_ && !HOLDFAST_SEEDED_BUG(read_before_the_no_op))
     return;
   if (const std::optional<Instant> asked_at = reads_.applied(machine_->applied()))
@@ -422,11 +413,16 @@ void Node::Impl::role_changed(const raft::RoleChanged& change) {
   }));
 }
 
+/// Runs after each entry of this leader's term, until the leader serves clients.
 void Node::Impl::start_leading() {
-  const auto pause = lock_pause_.decide(now(), duties_.all_support(state::level::kLockPause));
-  if (!pause) return;
+  if (!leads_migration_) {
+    timeline_.start_leading(observer_.start_leading(now(), wall_time()));
+    disk_.start_leading(now());
+  }
+  leads_migration_ = needs_migration(*machine_);
+  if (leads_migration_) return post_flush();
   is_serving_leader_ = true;
-  first_commands_.start_leading(*pause);
+  epoch_start_.start_leading();
   cluster_clock_.start(machine_->time(), now());
   lease_clock_.start(machine_->leases(), now());
   for (LeaseId lease : proposals_.waiting_ends()) lease_clock_.end_proposed(lease);
@@ -434,18 +430,13 @@ void Node::Impl::start_leading() {
   if (rule_guard_.must_check_again() && !HOLDFAST_SEEDED_BUG(new_leader_skips_the_rules))
     proposals_.refused(new_leader_error());
   duties_.start_leading();
-  timeline_.start_leading(observer_.start_leading(now(), wall_time()));
-  founding_wait_.start_leading(now() + kFoundingTimeouts * options_.raft.election_timeout);
   ports_.logging.write(LogLevel::kInfo, "office", {{"term", term_}, {"index", machine_->applied()}});
   post_flush();
-  disk_.start_leading(now());
 }
 
 void Node::Impl::stop_leading() {
-  is_serving_leader_ = false;
-  founding_wait_.stop_leading();
-  lock_pause_.stop_leading();
-  first_commands_.stop_leading();
+  leads_migration_ = is_serving_leader_ = false;
+  epoch_start_.stop_leading();
   lease_clock_.stop();
   duties_.stop_leading();
   const Error error = directory_.not_leader();
@@ -505,11 +496,11 @@ void Node::Impl::settle() {
   Instant due = driver_.deadline();
   for (Instant other : {proposals_.due(), reads_.due(), keep_alives_.due(), leader_waiters_.due(),
                         watches_.due(), membership_calls_.due(), log_sender_.due(), sender_.due(),
-                        disk_.due(), shutdown_.due(), founding_wait_.due(), next_probe(), wall_clock_.due(),
+                        disk_.due(), shutdown_.due(), next_probe(), wall_clock_.due(),
                         shutdown_.has_begun() || halted_
                             ? kNever
                             : std::min({checkpointer_.due(), repair_.due(), snapshot_space_.due()}),
-                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : lock_pause_.due(),
+                        may_do_duties() ? std::min(duties_.due(), timeline_.due()) : kNever,
                         retries_flush() ? now() + kRetryPause : kNever}) {
     due = std::min(due, other);
   }
@@ -537,11 +528,6 @@ void Node::Impl::check_memory() {
         LogLevel::kWarn, "history_compacted_for_memory",
         {{"first_revision", first}, {"history_bytes", machine_->config().history_memory_bytes()}});
   }
-}
-
-WallTime Node::Impl::wall_time() const {
-  return machine_->feature_level() >= state::level::kSecondRelease ? wall_clock_.at(ports_.loop.recent())
-                                                                   : WallTime(0);
 }
 
 }  // namespace holdfast::node

@@ -9,17 +9,17 @@
 #include "node/checkpoint/snapshot_space.h"
 #include "node/disk_guard.h"
 #include "node/driver.h"
-#include "node/leader/first_commands.h"
+#include "node/leader/epoch_start.h"
 #include "node/leader/leader_duties.h"
-#include "node/leader/lock_pause.h"
 #include "node/leader/rule_guard.h"
 #include "node/leader/timeline_duty.h"
-#include "node/leader/user_setup.h"
 #include "node/lifetime.h"
 #include "node/member_directory.h"
 #include "node/membership_calls.h"
 #include "node/memory/memory_quota.h"
 #include "node/memory/scope_quotas.h"
+#include "node/migration/migration.h"
+#include "node/migration/user_setup.h"
 #include "node/node.h"
 #include "node/proposals.h"
 #include "node/reads.h"
@@ -30,8 +30,8 @@
 
 namespace holdfast::node {
 
-/// Connects the parts of a node. Only a leader that has applied its own no-op proposes commands, answers
-/// renewals and expires leases.
+/// Connects the parts of a node. Only a leader that has applied its own no-op and the migration proposes the
+/// commands of clients, answers renewals and expires leases.
 class Node::Impl final : public DriverListener {
  public:
   Impl(Options options, Ports ports, raft::Restored restored, std::unique_ptr<state::Machine> machine);
@@ -68,6 +68,7 @@ class Node::Impl final : public DriverListener {
   Result<void> enqueue(state::Command& command, std::optional<Duration> timeout, Proposals::Done& done,
                        const NetEffect* net = nullptr);
   Error rejection(const state::Command& command, Error error) const;
+  static Error migration_error();
   static Error new_leader_error();
   void post_flush();
   void flush();
@@ -131,11 +132,13 @@ class Node::Impl final : public DriverListener {
   ClusterTime cluster_time(Instant now) const {
     return is_serving_leader_ ? cluster_clock_.at(now) : machine_->time();
   }
-  WallTime wall_time() const;
+  WallTime wall_time() const { return wall_clock_.at(ports_.loop.recent()); }
   bool is_leader() const { return driver_.role() == raft::Role::kLeader; }
-  bool is_founding() const { return is_leader() && founding_wait_.is_on(); }
   bool awaits_users() const { return options_.initial_users && precedes_user_setup(*machine_); }
-  bool retries_flush() const { return is_serving_leader_ && (first_commands_.pressing() || flush_delayed_); }
+  bool is_migration_due() const {
+    return leads_migration_ && !migration_.is_in_progress() && !shutdown_.has_begun();
+  }
+  bool retries_flush() const { return is_serving_leader_ ? flush_delayed_ : is_migration_due(); }
   bool may_do_duties() const;
   bool leader_is_silent() const;
   Instant next_probe() const;  ///< of the freshness
@@ -158,7 +161,8 @@ class Node::Impl final : public DriverListener {
   RuleGuard rule_guard_{*machine_};
   Proposals proposals_;
   MemoryQuota memory_{options_.name, options_.bounds.memory, *machine_, credits_, ports_.logging};
-  FirstCommands first_commands_;
+  EpochStart epoch_start_{proposals_, options_.raft.seed};
+  Migration migration_{options_, *machine_, proposals_, ports_.logging};
   Reads reads_;
   KeepAlives keep_alives_{lease_clock_, counters_.leases_renewed};
   Grants grants_;
@@ -166,8 +170,6 @@ class Node::Impl final : public DriverListener {
   MembershipCalls membership_calls_;
   LeaderDuties duties_;
   TimelineDuty timeline_{options_.name, *machine_, counters_, ports_.logging};
-  FoundingWait founding_wait_{duties_};
-  LockPause lock_pause_{options_, *machine_, ports_.logging};
   PastReads past_reads_{*machine_, ports_.checkpoint_store, ports_.loop};
   WatchHub watches_{*machine_, ports_.checkpoint_store, ports_.loop, options_.bounds, &past_reads_.index()};
   ChangeTracker changes_{*machine_};
@@ -198,7 +200,7 @@ class Node::Impl final : public DriverListener {
   // The replica's own state, owned by the loop.
   raft::Role role_ = raft::Role::kFollower;  // as of the last role_changed(), like term_
   Term term_;
-  bool started_ = false, is_serving_leader_ = false, halted_ = false;
+  bool started_ = false, leads_migration_ = false, is_serving_leader_ = false, halted_ = false;
   bool flush_posted_ = false, flush_delayed_ = false;
   Instant alarm_ = kNever;
   Instant settled_at_;           // the last settle()

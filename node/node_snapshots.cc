@@ -45,7 +45,6 @@ bool Node::Impl::receive_for_repair(raft::Message& message) {
 }
 
 void Node::Impl::grant_repair(MemberId member, const raft::Repair& request) {
-  if (machine_->feature_level() < state::level::kRepair) return;  // a member without a state cannot know that
   if (request.step == raft::Repair::Step::kWanted && sender_.is_postponed(now(), member)) return;
   const bool is_damaged = ports_.checkpoint_store.is_damaged();
   if (const auto reply = repair_grants_.receive(now(), member, request, is_damaged))

@@ -52,7 +52,7 @@ struct Options {
   HistoryLimits history;
   milliseconds unreachable_after{0};  ///< see state::ExpireChecks::unlist_after
   milliseconds last_known_age{0};  ///< how long a lost instance can be a last known instance; zero: no limit
-  /// The limits of the time for which a restored cluster grants no locks: see node/leader/lock_pause.h.
+  /// The limits of the time for which a restored cluster grants no locks: see node/migration/lock_pause.h.
   milliseconds min_lock_pause{0};
   milliseconds max_lock_pause{0};
   /// Unix time: for people, and so that the numbers of a restored cluster are above those of every earlier

@@ -42,8 +42,7 @@ WallTime WallClock::at(Instant now) const {
 }
 
 std::optional<WallTime> WallClock::take_correction(Instant now) {
-  if (!std::exchange(may_correct_, false) || machine_.feature_level() < state::level::kClocks)
-    return std::nullopt;
+  if (!std::exchange(may_correct_, false)) return std::nullopt;
   const WallTime right = at(now);
   if (right < options_.earliest_wall_time || machine_.wall_time() - right <= kMinCorrection ||
       HOLDFAST_SEEDED_BUG(wrong_wall_time_stays))
@@ -53,9 +52,9 @@ std::optional<WallTime> WallClock::take_correction(Instant now) {
   return right;
 }
 
-void WallClock::peer_connected(MemberId member, std::uint16_t feature_level, Instant now) {
+void WallClock::peer_connected(MemberId member, Instant now) {
   peer_lost(member);
-  if (!options_.wall_clock || feature_level < state::level::kClocks) return;
+  if (!options_.wall_clock) return;
   peers_.emplace(member, std::nullopt);
   newly_connected_.insert(member);
   ask(member, now);

@@ -33,7 +33,7 @@ class WallClock {
   /// Returns: the time that the replicated wall time must be set back to, at most once per comparison.
   std::optional<WallTime> take_correction(Instant now);
 
-  void peer_connected(MemberId member, std::uint16_t feature_level, Instant now);
+  void peer_connected(MemberId member, Instant now);
   void peer_lost(MemberId member) {
     peers_.erase(member);
     newly_connected_.erase(member);

@@ -14,9 +14,6 @@ namespace holdfast::peer {
 class CallClient;
 class CallServer;
 
-/// The feature level from which on members take calls: state::level::kSecondRelease.
-constexpr std::uint16_t kCallsLevel = 5;
-
 /// Of one member to another. A lock that is waited for is such a call, for minutes.
 constexpr std::size_t kMaxCallsUnderWay = 100'000;
 

@@ -78,7 +78,7 @@ std::string_view name_of(RefusalReason reason);
 struct Refusal {
   RefusalReason reason = RefusalReason::kWrongCluster;
   std::string explanation;
-  // Of the member that refuses. Empty from versions before 0.5.0.
+  // Of the member that refuses.
   std::string name = {};
   std::string peer_address = {};
   /// With kSecondCopy: the run of the connected process, if it has answered the challenge for the receiver.

@@ -114,17 +114,16 @@ struct Context {
   const SharedSecret secret;
   node::MemberTraffic traffic = {};
 
-  /// For a frame after the handshake. `has_checksums`: the peer's Hello had a checksum.
-  Result<Decoded> decode_from(MemberId member, kj::ArrayPtr<const capnp::word> frame, bool has_checksums) {
-    const Result<void> intact = has_checksums ? verify_checksum(frame) : Result<void>();
+  /// For a frame after the handshake.
+  Result<Decoded> decode_from(MemberId member, kj::ArrayPtr<const capnp::word> frame) {
+    const Result<void> intact = verify_checksum(frame);
     Result<Decoded> decoded = intact ? decode(frame) : fail(intact.error());
     if (!decoded) traffic[member].bad_frames.add();
     return decoded;
   }
   /// The same for a frame that the stream may have rejected for its header.
-  Result<Decoded> decode_from(MemberId member, const Result<std::optional<Frame>>& frame,
-                              bool has_checksums) {
-    if (frame) return decode_from(member, (*frame)->asPtr(), has_checksums);
+  Result<Decoded> decode_from(MemberId member, const Result<std::optional<Frame>>& frame) {
+    if (frame) return decode_from(member, (*frame)->asPtr());
     if (frame.error().code != Errc::kUnavailable) traffic[member].bad_frames.add();
     return fail(frame.error());
   }

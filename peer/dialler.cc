@@ -39,7 +39,6 @@ void Dialler::on_response() {
   const auto frame = stream_->take();
   if (!frame) return finish(fail(Error{Errc::kUnavailable, frame.error().message, {}, frame.error().reason}));
   if (!*frame) return finish(fail(Errc::kUnavailable, "the peer closed the connection during the handshake"));
-  has_checksums_ = has_checksum(**frame);
   auto decoded = decode_greeting(**frame);
   if (!decoded) return finish(fail(Errc::kUnavailable, decoded.error().message));
   const auto proof = secret_.as_dialling(*decoded);
@@ -50,7 +49,7 @@ void Dialler::on_response() {
 std::optional<Result<Decoded>> Dialler::decode_next(MemberId member) {
   const auto frame = stream_->take();
   if (frame && !*frame) return std::nullopt;
-  return context_.decode_from(member, frame, has_checksums_);
+  return context_.decode_from(member, frame);
 }
 
 void Dialler::finish(Result<Decoded> response) {

@@ -37,7 +37,6 @@ class Dialler {
   const net::FramedStreamOptions options_;
   SecretCheck secret_{context_.secret};
   Done done_;
-  bool has_checksums_ = false;
   // Destroying these members cancels their callbacks, which can therefore capture `this`.
   net::Alarm deadline_{context_.loop};
   std::optional<net::Connector> connector_;

@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "peer/codec.h"
 
-/// The last word of a frame is its checksum. No pointer leads to that word, so older versions ignore it.
+/// The last word of a frame is its checksum. No pointer leads to that word.
 /// Ref: docs/internals/formats/peer.md#framing
 namespace holdfast::peer {
 
@@ -13,12 +13,11 @@ namespace holdfast::peer {
 Frame add_checksum(Frame frame);
 Frame frame_with_checksum(capnp::MessageBuilder& message);
 
-/// Only for the frames of a handshake, because the data of an older version's client can look like a
-/// checksum.
 bool has_checksum(kj::ArrayPtr<const capnp::word> frame);
 /// Errors: kInvalidArgument if the checksum is missing or wrong.
 Result<void> verify_checksum(kj::ArrayPtr<const capnp::word> frame);
-/// Decodes a frame of a handshake, and verifies its checksum if it has one.
+/// Decodes a frame of a handshake, and verifies its checksum if it has one. A member of an early release
+/// sends none, and must still receive the explanation of its refusal.
 Result<Decoded> decode_greeting(kj::ArrayPtr<const capnp::word> frame);
 
 }  // namespace holdfast::peer

@@ -41,6 +41,12 @@ std::string why_other_pattern(const Hello& hello, const Identity& self) {
          hello.member_pattern + "; all members of a cluster must use the same pattern";
 }
 
+std::string why_too_old(const Hello& hello, const Identity& self) {
+  return "member '" + hello.name + "' supports only feature level " + std::to_string(hello.feature_level) +
+         ", but member '" + self.name + "' needs level " + std::to_string(kOldestServedLevel) + "; " +
+         std::string(kUpgradeProcedure);
+}
+
 /// What to tell a sender that is none of the `peers`.
 std::string why_unknown(const Hello& hello, const Identity& self, const std::vector<Peer>& peers) {
   const std::string name = "'" + hello.name + "'";
@@ -90,8 +96,7 @@ raft::PeerInfo info_of(const Hello& hello, const Identity& self) {
   info.runs = hello.runs;
   info.memory = hello.memory;
   info.accepts_older_copy = hello.accepts_older_copy;
-  // Versions that do not tell their starts say an address that may be long outdated.
-  if (!hello.runs.empty()) info.peer_address = hello.peer_address;
+  info.peer_address = hello.peer_address;
   if (hello.recorded_data_id == self.data_id) info.recorded_run = hello.recorded_run;
   info.membership_index = hello.membership_index;
   info.settled_membership = hello.settled_membership;
@@ -100,7 +105,8 @@ raft::PeerInfo info_of(const Hello& hello, const Identity& self) {
 
 bool is_for(const Hello& hello, const Identity& self) {
   return hello.protocol_version == kProtocolVersion && hello.cluster == self.cluster &&
-         hello.expected == self.member && hello.member != self.member && !has_other_pattern(hello, self);
+         hello.feature_level >= kOldestServedLevel && hello.expected == self.member &&
+         hello.member != self.member && !has_other_pattern(hello, self);
 }
 
 bool displaces(const Hello& hello, const Identity& self) {
@@ -159,6 +165,8 @@ std::optional<Refusal> refuse(const Hello& hello, const Identity& self, const st
                                                     hex(self.member.value(), 16) + ", not " +
                                                     hex(hello.expected.value(), 16)};
   }
+  if (hello.feature_level < kOldestServedLevel)
+    return Refusal{RefusalReason::kOtherVersion, why_too_old(hello, self)};
   const bool both_are_new = is_new(self) && hello.founding == raft::Founding::kNew;
   if (both_are_new && hello.state_index != self.state_index) {
     return Refusal{RefusalReason::kOtherState,
@@ -203,6 +211,7 @@ std::optional<std::string> mistaken(const Hello& answer, const Identity& self, c
   if (answer.member != dialled.id || answer.expected != self.member) {
     return "the peer is member '" + answer.name + "' with id " + hex(answer.member.value(), 16);
   }
+  if (answer.feature_level < kOldestServedLevel) return why_too_old(answer, self);
   if (is_other_data(answer.data_id, dialled) && !knows_more(answer, self)) {
     return "the peer has data directory " + answer.data_id + ", but the cluster has recorded " +
            dialled.data_id;

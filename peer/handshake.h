@@ -6,6 +6,7 @@
 
 #include "base/endpoint.h"
 #include "base/ids.h"
+#include "base/served_level.h"
 #include "peer/codec.h"
 
 /// Who may talk to whom; pure.
@@ -20,7 +21,8 @@ struct Identity {
   std::string data_id = {};            ///< of its data directory; known from Transport::start() on
   std::string peer_address = {};       ///< where others reach it
   Index membership_index = {};         ///< of the entry that its membership comes from
-  std::uint16_t feature_level = 1;     ///< the highest that the cluster may have for it; likewise
+  /// The highest that the cluster may have for it; known from Transport::start() on.
+  std::uint16_t feature_level = kOldestServedLevel;
   bool is_founder = false;             ///< it was named as one, and did not join a cluster that there was
   std::vector<raft::RunId> runs = {};  ///< its newest starts, this one last; see raft::PeerInfo
   bool accepts_older_copy = false;     ///< see raft::PeerInfo

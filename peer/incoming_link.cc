@@ -59,7 +59,6 @@ void IncomingLink::on_greeting() {
   if (!*frame) {
     return close("the peer disconnected before the handshake");
   }
-  has_checksums_ = has_checksums_ || has_checksum(**frame);
   const auto decoded = decode_greeting(**frame);
   if (!decoded) {
     return close(decoded.error().message);
@@ -153,13 +152,13 @@ void IncomingLink::serve_calls() {
 /// Decodes a frame in the receive buffer if it fits there. Returns: nothing if no complete frame has arrived.
 std::optional<Result<Decoded>> IncomingLink::decode_next() {
   if (const auto buffered = stream_.look(); buffered.size() > 0) {
-    Result<Decoded> decoded = context_.decode_from(member_, buffered, has_checksums_);
+    Result<Decoded> decoded = context_.decode_from(member_, buffered);
     stream_.pass(buffered);
     return decoded;
   }
   const auto frame = stream_.take();
   if (frame && !*frame) return std::nullopt;
-  return context_.decode_from(member_, frame, has_checksums_);
+  return context_.decode_from(member_, frame);
 }
 
 void IncomingLink::on_frames() {

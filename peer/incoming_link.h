@@ -79,7 +79,6 @@ class IncomingLink {
   net::Alarm alarm_;  // the handshake's deadline, the goodbye's, or the interval's end
   std::uint64_t arrivals_before_ = 0;
   int silent_intervals_ = 0;
-  bool has_checksums_ = false;
   MemberId member_;
   std::string name_;
   Hello greeting_;

@@ -90,8 +90,7 @@ void OutgoingLink::on_hello(const Hello& answer) {
                          {{"peer", peer_.name}, {"address", dialler_.stream().remote().to_string()}});
   shown_data_id_ = answer.data_id;
   shown_run_ = run_of(answer);
-  // An older version would take a second connection for the log's next one, and close the first.
-  if (answer.feature_level >= kCallsLevel) calls_.emplace(context_, peer_, place());
+  calls_.emplace(context_, peer_, place());
   context_.events.connected(peer_.id, answer.client_endpoint, info_of(answer, context_.self),
                             answer.feature_level);
 }

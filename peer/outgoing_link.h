@@ -67,7 +67,7 @@ class OutgoingLink {
   net::Alarm alarm_;  // the end of the pause or of the interval
   Dialler dialler_{context_,
                    {.max_frame_bytes = kMaxGreetingBytes, .max_queue_bytes = context_.max_queue_bytes}};
-  std::optional<CallClient> calls_;  // while it is connected to a member that takes calls
+  std::optional<CallClient> calls_;  // while it is connected
   milliseconds next_pause_;
   int silent_intervals_ = 0;
   bool refused_ = false;  // by its last answer

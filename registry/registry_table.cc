@@ -213,10 +213,9 @@ Result<void> RegistryTable::mark(const InstanceKey& key, Health health, const st
 }
 
 void RegistryTable::expire_checks(std::size_t most, const Moment& at, std::vector<Change>& changes) {
-  const bool has_routing = at.has_routing || HOLDFAST_SEEDED_BUG(removal_rule_ignores_the_level);
   for (; most > 0; --most) {
     const auto unmarked = index_.unmarked(at.time);
-    const auto key = unmarked ? unmarked : index_.to_remove(at.time, has_routing);
+    const auto key = unmarked ? unmarked : index_.to_remove(at.time, at.has_routing);
     if (!key) return;
     const auto row = instances_.find(*key);
     INVARIANT(row != instances_.end(), "a deadline outlived its instance");

@@ -121,7 +121,7 @@ class RegistryTable {
   /// The last revision at which this process saw an instance register, or be listed again.
   Revision last_listed() const { return last_listed_; }
   /// When expire_checks() has something to do.
-  std::optional<ClusterTime> next_deadline(bool has_routing) const {
+  std::optional<ClusterTime> next_deadline(bool has_routing = true) const {
     return index_.next_deadline(has_routing);
   }
 

@@ -7,6 +7,7 @@
 #include "rpc/stages/accounting.h"
 #include "rpc/stages/blocking.h"
 #include "rpc/stages/execution.h"
+#include "rpc/stages/readiness.h"
 #include "rpc/stages/validation.h"
 
 namespace holdfast::rpc {
@@ -42,9 +43,7 @@ void Call::start() {
 }
 
 void Call::begin() {
-  if (auto accepted =
-          check_on_arrival(context_.node.machine(), context_.limits, options_, request_, routing_.route());
-      !accepted)
+  if (auto accepted = check_on_arrival(context_.limits, options_, request_, routing_.route()); !accepted)
     return finish(fail(std::move(accepted.error())));
   ordering_.start();
   if (const auto* const renewal = std::get_if<KeepAlive>(&request_)) {
@@ -128,7 +127,7 @@ bool Call::take_write_turn(MemberId leader) {
 }
 
 void Call::execute_here(Duration timeout) {
-  if (auto ready = check_users_are_ready(context_.node, options_, request_); !ready)
+  if (auto ready = check_is_ready(context_.node, options_, request_, routing_.route()); !ready)
     return attempt_failed(std::move(ready.error()));
   if (auto allowed = identity_.authorize(context_.gate, options_, request_); !allowed)
     return options_.at_once ? finish(fail(std::move(allowed.error()))) : confirm_denial(timeout);
@@ -187,8 +186,7 @@ void Call::forward_to(const node::LeaderInfo& leader) {
     if (result.answer) record_acknowledgement(*result.answer);
     attempt_ended(routing_.classify_forwarded(std::move(result)));
   };
-  OtherMembers& others =
-      RenewalMerger::can_merge(request_, context_.node.machine()) ? context_.renewal_merger : context_.others;
+  OtherMembers& others = RenewalMerger::can_merge(request_) ? context_.renewal_merger : context_.others;
   forwarded_ = routing_.forward(others, leader, std::move(options), request_, responded);
 }
 

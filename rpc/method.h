@@ -19,7 +19,7 @@
 /// A method is the request's struct, or Write<Operation> if the request is an operation of the log.
 /// A method does not compile without these members:
 ///
-///     using Declaration = Declare<NAME, RESPONSE, LEVEL, LIMITS, FILTER, HAS...>;
+///     using Declaration = Declare<NAME, RESPONSE, LIMITS, FILTER, HAS...>;
 ///     Route route() const;
 ///     void add_uses(Uses& uses) const;                 the required permissions
 ///
@@ -36,7 +36,6 @@ class Gate;
 class Pending;
 class Proposer;
 
-namespace level = state::level;
 using state::How;
 using state::Use;
 using state::Uses;
@@ -60,11 +59,11 @@ enum class Filter : std::uint8_t {
 /// An optional member of a method. The declaration must announce exactly the members that the method defines,
 /// so that a misspelled member is a compile error. All of the functions are const.
 enum class Has : std::uint8_t {
-  kLevelOfFields,    ///< std::uint16_t level_of_fields(), for fields that need a level above LEVEL
-  kWaitsFor,         ///< node::Subject waits_for(SubjectStorage&), for a blocking read
-  kSetsChanged,      ///< static constexpr bool kSetsChanged; see rpc/stages/blocking.h
-  kFixedRevision,    ///< Revision fixed_revision(): the past revision to read, or zero
-  kCost,             ///< std::size_t cost() of read(); the default is one key
+  kLevelOfFields,  ///< std::uint16_t level_of_fields(), if the request can need more than kOldestServedLevel
+  kWaitsFor,       ///< node::Subject waits_for(SubjectStorage&), for a blocking read
+  kSetsChanged,    ///< static constexpr bool kSetsChanged; see rpc/stages/blocking.h
+  kFixedRevision,  ///< Revision fixed_revision(): the past revision to read, or zero
+  kCost,           ///< std::size_t cost() of read(); the default is one key
   kCheckOperations,  ///< Result<void> check_operations(std::size_t) applies --max-txn-ops
   kCredentials,      ///< Credentials credentials()
   kPasswordUser,     ///< const std::string& password_user(): whose password the request contains
@@ -98,14 +97,10 @@ struct Name {
   std::array<char, kSize> letters = {};
 };
 
-/// `kLeaderLevel`: the request is not forwarded to a leader below this feature level, because an older leader
-/// ignores unknown fields, and reports success.
-template <Name kText, typename ResponseType, std::uint16_t kLeaderLevel, Limits kLimitedBy, Filter kFiltered,
-          Has... kMembers>
+template <Name kText, typename ResponseType, Limits kLimitedBy, Filter kFiltered, Has... kMembers>
 struct Declare {
   using Response = ResponseType;
   static constexpr std::string_view kName = kText.letters.data();
-  static constexpr std::uint16_t kLevel = kLeaderLevel;
   static constexpr Limits kLimits = kLimitedBy;
   static constexpr Filter kFilter = kFiltered;
   static constexpr bool has([[maybe_unused]] Has member) { return ((member == kMembers) || ...); }
@@ -118,7 +113,7 @@ struct Write;
 /// An operation's level, validation and permissions are in state/operations/, because all members need them.
 template <Name kName, typename Operation, typename Response, Limits kLimits, Has... kMembers>
 struct DeclareWrite {
-  using Declaration = Declare<kName, Response, level::kFirst, kLimits, Filter::kNone, kMembers...>;
+  using Declaration = Declare<kName, Response, kLimits, Filter::kNone, kMembers...>;
   using Traits = state::OperationTraits<Operation>;
 
   const Operation& request;

@@ -35,11 +35,10 @@ Result<void> validate(const Request& request) {
 
 std::uint16_t required_level(const Request& request) {
   return visit_method(request, []<typename Method>(const Method& method) -> std::uint16_t {
-    constexpr std::uint16_t kLevel = Method::Declaration::kLevel;
-    if constexpr (requires { &Method::level_of_fields; }) return std::max(kLevel, method.level_of_fields());
+    if constexpr (requires { &Method::level_of_fields; }) return method.level_of_fields();
     if constexpr (requires { typename Method::Traits; })
-      return std::max(kLevel, state::level_with_order(method.request));
-    return kLevel;
+      return std::max(kOldestServedLevel, state::level_with_order(method.request));
+    return kOldestServedLevel;
   });
 }
 

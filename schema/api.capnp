@@ -148,12 +148,12 @@ interface Leases {
   # Renews leases. The request succeeds even if a lease has expired, so always check `ended`.
   # - leases: Required. The IDs of the leases, at most 10,000.
   # - claims: For each lease, the lock claim that the client believes it has. A lease whose claim is `lost` is not extended.
-  #   Ignored below feature level 12. See docs/internals/client-protocol.md.
+  #   See docs/internals/client-protocol.md.
 
   revoke @2 (call :Call, lease :UInt64, reason :EndReason) -> (outcome :Outcome(Done));
   # Ends a lease and removes everything that is attached to it.
   # - lease: Required. The ID of the lease.
-  # - reason: Why the lease is revoked. Omit it for an ordinary end. Needs feature level 12.
+  # - reason: Why the lease is revoked. Omit it for an ordinary end.
 
   show @3 (call :Call, lease :UInt64, page :Page, serializable :Bool) -> (outcome :Outcome(Lease));
   # Returns a lease with its attachments.
@@ -166,7 +166,7 @@ interface Leases {
 
   revokeMany @5 (call :Call, leases :List(UInt64), force :Bool) -> (outcome :Outcome(Revoked));
   # Revokes those of the leases that are empty when the request is applied. The request skips logins, and leases that have
-  # ended. It requires feature level 12.
+  # ended.
   # - leases: Required. The IDs of the leases, at most 1,000.
   # - force: If true, the other leases cannot be renewed afterward, so they expire. Their locks are unlocked as by
   #   `locks/unlock`. Only cluster administrators may set it.
@@ -182,7 +182,7 @@ interface Leases {
 
     lease @0 :UInt64;               # The ID of the lease.
     ttlMs @1 :UInt64;               # The granted time to live in milliseconds. Use this value to schedule renewals.
-    featureLevel @2 :UInt16;        # The cluster's feature level, or 0 below level 12.
+    featureLevel @2 :UInt16;        # The cluster's feature level.
   }
 
   struct Claim {
@@ -193,7 +193,7 @@ interface Leases {
     downgrading @2 :Bool;           # True if a downgrade may have replaced the token.
     finished @3 :Bool;
     # True if this claim and all earlier claims have ended. If the cluster has one of them, as after a restore, the status is
-    # `lost`. Needs feature level 13.
+    # `lost`.
   }
 
   struct Verdict {
@@ -221,11 +221,11 @@ interface Leases {
     # not extended, because it has ended or never existed, or because its claim is `lost`.
     ended @1 :List(UInt64);         # The requested leases that have ended or never existed.
     instances @2 :List(UInt32);
-    # The number of service instances that are registered under each requested lease. Empty below feature level 6.
-    featureLevel @3 :UInt16;        # The cluster's feature level, or 0 below level 12.
-    sequences @4 :List(UInt64);     # The highest `sequence` of a request under each lease. Empty below feature level 12.
-    claims @5 :List(Verdict);       # The state of each claim in the request. Empty below feature level 12.
-    revision @6 :UInt64;            # The revision at which the leases were renewed. 0 if the leader is older than 0.6.0.
+    # The number of service instances that are registered under each requested lease.
+    featureLevel @3 :UInt16;        # The cluster's feature level.
+    sequences @4 :List(UInt64);     # The highest `sequence` of a request under each lease.
+    claims @5 :List(Verdict);       # The state of each claim in the request.
+    revision @6 :UInt64;            # The revision at which the leases were renewed.
   }
 
   struct Lease {
@@ -322,7 +322,7 @@ interface Config {
 
   setRule @10 (call :Call, rule :Rule) -> (outcome :Outcome(Done));
   # Creates or replaces the rule of a range of keys. Every later write must satisfy the rule, but existing values are not
-  # checked. It requires feature level 12. See docs/guides/keys.md#validation-rules.
+  # checked. See docs/guides/keys.md#validation-rules.
   # - rule: Required. The rule and its range.
 
   removeRule @11 (call :Call, range :Range0) -> (outcome :Outcome(Done));
@@ -675,7 +675,7 @@ interface Registry {
   # - shared: If true, the lease joins the other workers that share this instance, provided that they have the same user,
   #   address and port. The instance stays until its last worker leaves.
   # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
-  #   Needs feature level 12. See docs/internals/client-protocol.md.
+  #   See docs/internals/client-protocol.md.
 
   deregister @1 (call :Call, service :Text, id :Text, lease :UInt64, sequence :UInt64, reason :EndReason) -> (outcome :Outcome(Done));
   # Removes a service instance.
@@ -684,8 +684,8 @@ interface Registry {
   # - lease: Removes the instance only if it is registered under this lease. 0 removes it regardless of its lease.
   #   A worker's lease removes only that worker from a shared instance.
   # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
-  #   Needs feature level 12. See docs/internals/client-protocol.md.
-  # - reason: Why the instance is removed. Omit it for an ordinary end. Needs feature level 12.
+  #   See docs/internals/client-protocol.md.
+  # - reason: Why the instance is removed. Omit it for an ordinary end.
 
   services @2 (call :Call, serializable :Bool, page :Page, search :Text) -> (outcome :Outcome(ServiceList));
   # Lists the services with their numbers of instances.
@@ -730,7 +730,7 @@ interface Registry {
   # - note: The reason for this health, for people.
   # - lease: Marks the instance only if it is registered under this lease. 0 accepts any lease.
   # - sequence: Orders the requests of the lease, so that a late copy fails with `cancelled`. 0 leaves the request unordered.
-  #   Needs feature level 12. See docs/internals/client-protocol.md.
+  #   See docs/internals/client-protocol.md.
 
   struct Instance {
     # An instance of a service.
@@ -890,7 +890,7 @@ interface Registry {
   enum Routing {
     # Which instances of a service receive traffic, before any filter is applied.
 
-    unknown @0;                     # The watch covers all services, or the member is older than 0.4.0 and ignores `routable`.
+    unknown @0;                     # The watch covers all services.
     healthy @1;                     # The instances in rotation whose health is `passing` or `warning` receive traffic.
     failingOpen @2;
     # No instance is healthy, so the critical instances that have passed before and have no `strictHealth` receive traffic.
@@ -947,7 +947,7 @@ interface Locks {
   # - lock: Required. The name of the lock.
   # - lease: Required. The lease of the request.
   # - attempt: The `attempt` of the request.
-  # - sequence: The `sequence` of the request, which then creates no claim if it arrives later. Needs feature level 12.
+  # - sequence: The `sequence` of the request, which then creates no claim if it arrives later.
 
   release @2 (call :Call, lock :Text, token :UInt64, successor :Text, reason :EndReason) -> (outcome :Outcome(Done));
   # Releases a lock.
@@ -955,7 +955,7 @@ interface Locks {
   # - token: Required. The fencing token of the grant.
   # - successor: When the leader of an election releases, the waiting candidate with this owner or value is elected, if
   #   there is one.
-  # - reason: Why the lock is released. Omit it for an ordinary end. Needs feature level 12.
+  # - reason: Why the lock is released. Omit it for an ordinary end.
 
   show @3 (call :Call, lock :Text, page :Page) -> (outcome :Outcome(LockList));
   # Lists locks with their holders and waiters. The items of a page are holders and waiters. A lock whose items do not fit
@@ -985,7 +985,7 @@ interface Locks {
   # - token: Required. The leader's fencing token.
   # - value: The new value, at most 4 KiB.
   # - valueRevision: Repeats the proclamation of this revision, which a restore has undone. A newer value is kept, so the
-  #   request is idempotent. 0 proclaims a new value. Needs feature level 13.
+  #   request is idempotent. 0 proclaims a new value.
 
   askToResign @7 (call :Call, lock :Text, token :UInt64, successor :Text) -> (outcome :Outcome(Done));
   # Asks the leader of an election to resign. The leader finds the request in its holder's `askedToResign`, and leads until
@@ -1024,13 +1024,13 @@ interface Locks {
   # - prefix: Lists only the runs of locks whose names start with this prefix. Empty lists all.
 
   forgetRuns @13 (call :Call, prefix :Text, olderThanMs :UInt64) -> (outcome :Outcome(Forgotten));
-  # Removes the records of runs. A forgotten run can be granted again. It requires feature level 12.
+  # Removes the records of runs. A forgotten run can be granted again.
   # - prefix: Forgets the runs of locks whose names start with this prefix. Empty selects all locks.
   # - olderThanMs: Forgets only runs that were granted at least this many milliseconds ago.
 
   startRun @14 (call :Call, lock :Text, token :UInt64) -> (outcome :Outcome(Done));
   # Records the run of a holder that set `deferRun`. The request fails with `lock_held` if another holder has started the
-  # run. This method is idempotent, and requires feature level 13.
+  # run. This method is idempotent.
   # - lock: Required. The `lock` of the lock request.
   # - token: Required. The fencing token of the grant.
 
@@ -1103,16 +1103,15 @@ interface Locks {
     actualMode @16 :Mode;           # With the mode `withMinimumHold`, the mode in which the lock is held.
     sequence @17 :UInt64;
     # Orders the requests of the lease, which then serves one claim at a time. A higher number cancels the lease's older
-    # claims, and a late copy creates no claim. 0 leaves the request unordered. Needs feature level 12.
+    # claims, and a late copy creates no claim. 0 leaves the request unordered.
     keepMs @18 :UInt64;
-    # How long the record of the run `once` is kept in milliseconds, from 1 second to 30 days. 0 selects 30 days. Needs feature
-    # level 12.
+    # How long the record of the run `once` is kept in milliseconds, from 1 second to 30 days. 0 selects 30 days.
     deferRun @19 :Bool;
     # If true, a grant after a wait does not record the run `once`, so a waiter that has died leaves the run to others. The
-    # holder must call `locks/startRun` before its work, unless the grant has `runStarted`. Needs feature level 13.
+    # holder must call `locks/startRun` before its work, unless the grant has `runStarted`.
     atMostMs @20 :UInt64;
     # The maximum hold time in milliseconds, counted from the grant. The lease cannot be renewed afterward, and the lock is free
-    # when the lease has expired. 0 sets none. Needs feature level 13.
+    # when the lease has expired. 0 sets none.
   }
 
   enum Mode {
@@ -1123,9 +1122,8 @@ interface Locks {
     permit @2;                      # The lock is a semaphore with up to `permits` holders.
     candidate @3;                   # The lock is an election, and its holder is the leader.
     exclusiveOnTerms @4;
-    # The same as `exclusive`, for a request with `also`, `delayMs` or `once`. An old member would ignore those fields, but
-    # rejects this mode.
-    withMinimumHold @5;             # The same precaution for a request with `atLeastMs`. The real mode is in `actualMode`.
+    # The same as `exclusive`, for a request with `also`, `delayMs` or `once`. Only the clients of 0.8.0 and earlier send it.
+    withMinimumHold @5;             # Likewise, for a request with `atLeastMs`. The real mode is in `actualMode`.
   }
 
   struct Grant {
@@ -1172,7 +1170,7 @@ interface Locks {
     unlockedBy @8 :Text;            # Who called `locks/unlock` for this holder, or "the maximum hold time". Otherwise empty.
     unlockedWhy @9 :Text;           # The reason that was given to `locks/unlock`.
     atLeastMs @10 :UInt64;          # The remaining minimum hold time in milliseconds.
-    valueRevision @11 :UInt64;      # The revision of a leader's last proclamation. 0 if it has made none at feature level 13.
+    valueRevision @11 :UInt64;      # The revision of a leader's last proclamation. 0 if it has made none.
   }
 
   struct Waiter {
@@ -1275,7 +1273,7 @@ interface Cluster {
   # each request returns when its change is committed.
   # - name: Required. The name of the new member.
   # - peerAddress: Required. The "host:port" at which the other members reach the new member.
-  # - voter: If true, the leader promotes the member once it has caught up. Ignored below feature level 11.
+  # - voter: If true, the leader promotes the member once it has caught up.
 
   promote @6 (call :Call, name :Text) -> (outcome :Outcome(Changed));
   # Makes a learner a voter.
@@ -1324,7 +1322,7 @@ interface Cluster {
   # - limit: The length of each list, at most 500. 0 selects 20.
 
   setQuota @15 (call :Call, name :Text, scopes :List(Scope), bytes :UInt64, warn :Bool) -> (outcome :Outcome(Done));
-  # Creates or replaces a memory quota. It requires feature level 12. See docs/operating/monitoring.md#sharing-a-cluster.
+  # Creates or replaces a memory quota. See docs/operating/monitoring.md#sharing-a-cluster.
   # - name: Required. The name of the quota.
   # - scopes: Required. The names that are charged to the quota, at most 16 ranges. Scopes must not overlap.
   # - bytes: Required. The memory that these names may use.
@@ -1464,7 +1462,7 @@ interface Cluster {
     services @1 :UsageList;         # Required. The memory use of service instances.
     locks @2 :UsageList;            # Required. The memory use of locks.
     leases @3 :UsageList;           # Required. The memory use of leases.
-    runs @4 :UsageList;             # The memory use of the records of runs. Absent for versions before 0.6.0.
+    runs @4 :UsageList;             # The memory use of the records of runs.
   }
 
   struct UsageList {
@@ -1719,19 +1717,19 @@ interface Auth {
   # - user: Required. The name of the user.
 
   revokeToken @7 (call :Call, user :Text, id :Text, ended :Bool) -> (outcome :Outcome(Done));
-  # Revokes one token or login of a user. It requires feature level 10.
+  # Revokes one token or login of a user.
   # - user: Required. The name of the user.
   # - id: Required. The ID of the token.
-  # - ended: If true, the token may have ended already, and the request only ends its watches. Needs feature level 12.
+  # - ended: If true, the token may have ended already, and the request only ends its watches.
 
   changePassword @8 (call :Call, user :Text, currentPassword :Text, newPassword :Text) -> (outcome :Outcome(Done));
-  # Changes a user's password. It revokes all tokens and logins of the user. It needs no token, and requires feature level 10.
+  # Changes a user's password. It revokes all tokens and logins of the user. It needs no token.
   # - user: Required. The name of the user.
   # - currentPassword: Required. The current password.
   # - newPassword: Required. The new password.
 
   setIssuer @9 (call :Call, name :Text, url :Text, audience :Text, keys :Text, overlapMs :UInt64) -> (outcome :Outcome(Done));
-  # Creates an issuer of JWTs, or replaces its settings and published keys. It requires feature level 14.
+  # Creates an issuer of JWTs, or replaces its settings and published keys.
   # - name: Required. The name of the issuer, without a colon.
   # - url: Required. The value of the claim `iss` in the issuer's JWTs.
   # - audience: Required. The value that the claim `aud` must contain.
@@ -1739,7 +1737,7 @@ interface Auth {
   # - overlapMs: How long earlier keys that `keys` lacks remain valid, in milliseconds. 0 removes them immediately.
 
   removeIssuer @10 (call :Call, name :Text, keyId :Text) -> (outcome :Outcome(Done));
-  # Removes an issuer with its subjects, or one of its keys. It requires feature level 14.
+  # Removes an issuer with its subjects, or one of its keys.
   # - name: Required. The name of the issuer.
   # - keyId: If set, only the key with this ID is removed.
 
@@ -1898,7 +1896,7 @@ interface Events {
   # - after: The `newest` of an earlier response. Lists only the events that have happened since.
   # - serializable: If true, the member reads its own state without contacting the leader. The result may be stale.
   # - fold: If true, one event can stand for many changes of a key or a folder, and counts once towards the page's limit.
-  #   The rules are meant for people and can change. Members before 0.7.0 ignore this parameter. Over HTTP, they reject it.
+  #   The rules are meant for people and can change.
 
   losses @1 (call :Call, serializable :Bool, page :Page) -> (outcome :Outcome(LossList));
   # Lists the services that have lost instances. An instance counts if it expired, failed or was unlisted in the last 24

@@ -87,7 +87,7 @@ void read_limits(auto in, auto& terms) {
   terms.at_most = time_of(in.getAtMostMs());
 }
 
-/// The API's Acquire, which an older member refuses if it would overlook something that counts.
+/// The API's Acquire.
 template <typename Record>
 void write_lock_request(const Record& acquire, auto out) {
   write_acquire(acquire, out);
@@ -96,13 +96,6 @@ void write_lock_request(const Record& acquire, auto out) {
   out.setSequence(acquire.sequence);
   out.setKeepMs(count_of(acquire.terms.keep));
   write_limits(acquire.terms, out);
-  using Mode = decltype(out.getMode());
-  if (out.getAtLeastMs() != 0) {
-    out.setActualMode(out.getMode());
-    out.setMode(Mode::WITH_MINIMUM_HOLD);
-  }
-  const bool has_terms = out.hasAlso() || out.hasOnce() || out.getDelayMs() != 0;
-  if (has_terms && out.getMode() == Mode::EXCLUSIVE) out.setMode(Mode::EXCLUSIVE_ON_TERMS);
 }
 
 template <typename Record>

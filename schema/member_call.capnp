@@ -52,7 +52,7 @@ interface Internal {
   struct ProbeOutcome {
     status @0 :UInt8;
     output @1 :Text;
-    isUnreachable @2 :Bool;        # for members of 0.4.0, which neither read nor set `kind`
+    isUnreachable @2 :Bool;        # unused
     kind @3 :Kind;
     enum Kind { unspecified @0; completed @1; unreachable @2; notAllowed @3; }
   }

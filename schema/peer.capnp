@@ -62,12 +62,12 @@ struct Hello {
   acceptsOlderCopy @14 :Bool;      # the sender's operator takes the risk that its data is an older copy
   stateIndex @15 :UInt64;          # if new: of the last entry in the state that the sender begins with; 0: without one
   settledMembershipIndex @16 :UInt64;  # as membershipIndex, of the newest that the sender knows to be committed
-  forCalls @17 :Bool;              # the connection carries calls; set in the answer too. Only to members of feature level 5 or more
+  forCalls @17 :Bool;              # the connection carries calls; set in the answer too
   nonce @18 :Data;                 # from a dialling side that has a shared secret: docs/internals/formats/peer.md
-  memoryLimit @19 :UInt64;         # the sender's --max-memory in bytes; 0: no limit, or an older version
+  memoryLimit @19 :UInt64;         # the sender's --max-memory in bytes; 0: no limit
   memoryQuota @20 :UInt64;         # the part of it that the replicated state may use
   inquiry @21 :MemberReport;       # if set, the connection only exchanges reports
-  memberPattern @22 :Text;         # the sender's --member-address; empty without it, and from versions before 0.6.0
+  memberPattern @22 :Text;         # the sender's --member-address; empty without it
   answersChallenges @23 :Bool;     # the sender understands PeerFrame.challenge
 
   # new: named as a founder, with nothing in its log. founded: it has a log, or joins a cluster that has one.
@@ -116,13 +116,13 @@ struct RaftMessage {
     installReply @9 :InstallReply;
     readIndexRequest @10 :ReadIndexRequest;
     readIndexReply @11 :ReadIndexReply;
-    stateDigest @12 :StateDigest;  # only where the cluster's feature level is 5 or more
+    stateDigest @12 :StateDigest;
     surveyReply @13 :SurveyReply;
-    clockReading @14 :ClockReading;  # only to members that announce feature level 11 or more
-    overloadReport @15 :OverloadReport;  # only where the cluster's feature level is 11 or more
-    repair @16 :Repair;              # only where the cluster's feature level is 12 or more
+    clockReading @14 :ClockReading;
+    overloadReport @15 :OverloadReport;
+    repair @16 :Repair;
   }
-  handover @17 :UInt8;             # with timeoutNow: raft::Handover. 0 from versions before 0.6.0
+  handover @17 :UInt8;             # with timeoutNow: raft::Handover
 }
 struct RequestVote {
   preVote @0 :Bool;
@@ -132,7 +132,7 @@ struct RequestVote {
   recordedDataId @4 :Text;         # what the sender's membership has as the receiver's; empty: nothing
   recordedRun @5 :UInt64;          # and as its newest start; 0: nothing
   recordedRolledBack @6 :Bool;
-  survey @7 :Bool;                 # requests a SurveyReply. Older versions see a pre-vote for an empty log
+  survey @7 :Bool;                 # requests a SurveyReply
   surveyNonce @8 :UInt64;
 }
 struct VoteReply {
@@ -192,7 +192,7 @@ struct Membership {
   voters @0 :List(Member);
   outgoingVoters @1 :List(Member);
   learners @2 :List(Member);
-  desiredSize @3 :UInt8;           # from feature level 11 on, for automatic membership
+  desiredSize @3 :UInt8;           # for automatic membership
   confirmedSize @4 :UInt8;
 }
 struct Member {
@@ -202,5 +202,5 @@ struct Member {
   dataId @3 :Text;                 # empty: not known yet
   run @4 :UInt64;                  # its newest start that a leader has heard of; 0: not known
   rolledBack @5 :Bool;             # its data is an older copy, and has not caught up yet
-  isToVote @6 :Bool;               # from feature level 11 on: the leader promotes it
+  isToVote @6 :Bool;               # the leader promotes it
 }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "net/kj_time.h"
 #include "net/resolve.h"
+#include "node/migration/migration.h"
 #include "rpc/auth/warn_list.h"
 #include "rpc/probes/probe_scheduler.h"
 #include "server/descriptors.h"
@@ -182,6 +183,10 @@ Result<void> Server::make_node(const Restart& restart) {
   auto initial = begin(disk_, {transport_->endpoint().to_string(), peer_address()}, poster(), fatal_handler(),
                        may_repair);
   if (!initial) return fail(initial.error());
+  if (options_.hold_feature_level) {
+    if (auto able = node::check_can_hold_level(*initial->machine, initial->restored.entries); !able)
+      return able;
+  }
   damage_ = std::move(initial->damage);
   if (disk_.backup) tell_restored(*disk_.backup);
   if (initial->restored.hard_state.in_doubt) {
@@ -475,7 +480,7 @@ void Server::tell_when_ready() {
 
 void Server::log_ready(const std::string& leader, Instant deadline) {
   if (stopping_) return;
-  if (loop_.now() >= deadline && warn_if_awaiting_users(*node_, logging_)) deadline += kJoinReportInterval;
+  if (loop_.now() >= deadline && warn_if_not_serving(*node_, logging_)) deadline += kJoinReportInterval;
   if (node_->freshness().has_caught_up) warn_of_disabled_authentication(options_, node_->machine(), logging_);
   if (node_->freshness().has_caught_up || loop_.now() >= deadline) {
     promotion_ = std::make_unique<Promotion>(api_server_->context());

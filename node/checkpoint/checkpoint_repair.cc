@@ -17,10 +17,7 @@ constexpr int kSilenceOfMember = 6;
 
 }  // namespace
 
-bool CheckpointRepair::is_allowed() const {
-  return failures_ < kMaxFailures &&
-         (options_.lacks_state || machine_.feature_level() >= state::level::kRepair);
-}
+bool CheckpointRepair::is_allowed() const { return failures_ < kMaxFailures; }
 
 bool CheckpointRepair::has_source() const {
   return std::ranges::any_of(driver_.membership().voters,
@@ -31,11 +28,6 @@ bool CheckpointRepair::is_hopeless(Instant now) const {
   if (waiting_since_ == kNever || is_running() || has_only_copy()) return false;
   return !has_source() || !is_allowed() || not_before_ > now + options_.patience ||
          now >= std::max(waiting_since_, not_before_) + options_.patience;
-}
-
-void CheckpointRepair::member_connected(MemberId member, std::uint16_t feature_level) {
-  older_members_.erase(member);
-  if (feature_level < state::level::kRepair) older_members_.insert(member);
 }
 
 /// The store reports its new checkpoint as intact before the node learns of the installation.
@@ -84,7 +76,7 @@ void CheckpointRepair::report_room() {
 
 void CheckpointRepair::ask(Instant now) {
   next_run_ = now + options_.ask_again;
-  if (const MemberId leader = driver_.status().leader; leader && !older_members_.contains(leader))
+  if (const MemberId leader = driver_.status().leader)
     driver_.send(leader, raft::Repair{is_running() ? Step::kReady : Step::kWanted, applied()});
 }
 

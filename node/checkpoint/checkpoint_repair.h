@@ -62,7 +62,6 @@ class CheckpointRepair {
   Instant due() const { return next_run_; }
   /// Requires: the message is from the leader of the current term.
   void receive(Instant now, raft::Repair::Step step);
-  void member_connected(MemberId member, std::uint16_t feature_level);
 
   /// This member cannot continue without a repair, and no leader has started one in time.
   bool is_hopeless(Instant now) const;
@@ -125,7 +124,6 @@ class CheckpointRepair {
   std::uint64_t transfers_at_grant_ = 0;
   bool lacks_room_ = false;           // as last logged
   Instant waiting_since_ = kNever;    // for a repair without which this member cannot continue
-  std::set<MemberId> older_members_;  // whose version sends no snapshot for a repair
   Instant deadline_;
   Instant next_run_ = kNever;
   Instant not_before_;

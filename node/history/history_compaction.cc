@@ -38,9 +38,8 @@ void for_each_beginning(const state::Machine& machine, const Look& look) {
 }  // namespace
 
 HistoryLimits limits_of(const HistoryLimits& given, const state::Machine& machine) {
-  const bool can_compact = machine.feature_level() >= state::level::kSecondRelease;
   const bool is_limited = machine.is_history_limited() || given.age || given.bytes;
-  if (!can_compact || !is_limited) return {milliseconds(0), 0};
+  if (!is_limited) return {milliseconds(0), 0};
   return {given.age.value_or(HistoryLimits::kDefaultAge), given.bytes.value_or(HistoryLimits::kDefaultBytes)};
 }
 

@@ -53,15 +53,10 @@ void PastIndex::start() {
   pinned_.clear();
   damaged_through_ = {};
   load_through_ = machine_.revision();
-  recent_ = next_recent_ = load_through_.next();
   kept_from_ = first_known();
   machine_.keep_changes_from(kept_from_);
   loading_ = kept_from_ <= load_through_ && !HOLDFAST_SEEDED_BUG(past_is_not_loaded_at_a_start);
   if (loading_) load(kept_from_);
-}
-
-Revision PastIndex::first_known() const {
-  return machine_.feature_level() < state::level::kSecondRelease ? recent_ : machine_.first_known_change();
 }
 
 void PastIndex::load(Revision from) {
@@ -98,7 +93,7 @@ Result<void> PastIndex::check(Revision at) const {
   }
   const bool is_known = at == machine_.revision() || at.next() >= kept_from_;
   const auto pin = pinned_.find(at);
-  if (is_known && (is_current(at) || (pin != pinned_.end() && loop_.now() < pin->second.limit)))
+  if (is_known && (machine_.is_readable(at) || (pin != pinned_.end() && loop_.now() < pin->second.limit)))
     return check_intact(at.next());
   return fail(Errc::kCompacted,
               "revision " + std::to_string(at.value()) +
@@ -117,13 +112,9 @@ void PastIndex::when_loaded(Revision at, Callback<void()> ready) {
   waiting_.push_back(std::move(ready));
 }
 
-bool PastIndex::is_current(Revision at) const {
-  return machine_.feature_level() < state::level::kSecondRelease || machine_.is_readable(at);
-}
-
 void PastIndex::pin(Revision at) {
   Pin& pin = pinned_[at];
-  if (is_current(at)) pin.limit = loop_.now() + kLongestPin;
+  if (machine_.is_readable(at)) pin.limit = loop_.now() + kLongestPin;
   pin.until = std::min(loop_.now() + kPinned, pin.limit);
 }
 
@@ -135,10 +126,6 @@ Revision PastIndex::needed() const {
 void PastIndex::run() {
   const Instant now = loop_.now();
   std::erase_if(pinned_, [now](const auto& pin) { return pin.second.until <= now; });
-  if (machine_.feature_level() < state::level::kSecondRelease && recent_until_ <= now) {
-    recent_ = std::exchange(next_recent_, machine_.revision().next());
-    recent_until_ = now + kPinned;
-  }
   const Revision needed = this->needed();
   if (needed <= kept_from_ || trimming_ || now < trim_from_) return;
   trim_from_ = now + trim_interval();

@@ -64,9 +64,8 @@ class PastIndex {
     Instant limit;  ///< of `until`, counted from the last read before the compaction
   };
 
-  bool is_current(Revision at) const;
   /// By what all members have agreed on.
-  Revision first_known() const;
+  Revision first_known() const { return machine_.first_known_change(); }
   void load(Revision from);
   void add(std::vector<config::PastChange> changes, std::size_t next, Revision from);
   void trim();
@@ -83,10 +82,6 @@ class PastIndex {
   Revision kept_from_;  // what the machine was told
   bool trimming_ = false;
   Instant trim_from_ = Instant::min();  // not before
-  // In a cluster that cannot compact: the index keeps the changes of the last while.
-  Revision recent_;
-  Revision next_recent_;
-  Instant recent_until_ = Instant::min();
   Lifetime lifetime_;
 };
 

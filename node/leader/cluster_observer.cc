@@ -77,7 +77,6 @@ ElectionReason ClusterObserver::start_leading(Instant now, WallTime wall) {
 SilentMembers ClusterObserver::check_members(Instant now, WallTime wall) {
   next_check_ = now + options_.raft.election_timeout / 2;
   SilentMembers silent;
-  if (machine_.feature_level() < state::level::kReasons) return silent;
   for (const raft::FollowerStatus& follower : driver_.followers()) {
     if (!is_expected(driver_.membership(), follower.id)) continue;
     // A new leader counts the silence of every member from its election.

@@ -9,8 +9,7 @@ namespace holdfast::node {
 
 std::vector<KeptAlive> judge_claims(const state::Machine& machine, const std::vector<LeaseId>& leases,
                                     const std::vector<ClaimBelief>& claims, ClusterTime now) {
-  const bool judges = !claims.empty() && machine.feature_level() >= state::level::kLeaseOrder &&
-                      !HOLDFAST_SEEDED_BUG(renewal_ignores_the_claim);
+  const bool judges = !claims.empty() && !HOLDFAST_SEEDED_BUG(renewal_ignores_the_claim);
   std::vector<KeptAlive> judged;
   judged.reserve(leases.size());
   for (std::size_t i = 0; i < leases.size(); ++i) {

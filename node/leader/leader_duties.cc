@@ -6,7 +6,6 @@
 #include "base/limits.h"
 #include "base/seeded_bug.h"
 #include "node/history/history_compaction.h"
-#include "node/leader/user_setup.h"
 #include "raft/quorum.h"
 
 namespace holdfast::node {
@@ -34,8 +33,7 @@ bool has_only_instances(const state::Machine& machine, LeaseId lease) {
 LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock,
                            Members members, Propose propose, const HistoryLimits& history,
                            std::function<WallTime()> wall_clock, std::function<Instant(Instant)> busy_until,
-                           std::optional<InitialUsers> users, milliseconds last_known_age,
-                           milliseconds unreachable_after)
+                           milliseconds last_known_age, milliseconds unreachable_after)
     : machine_(machine),
       leases_(leases),
       clock_(clock),
@@ -44,7 +42,6 @@ LeaderDuties::LeaderDuties(const state::Machine& machine, LeaseClock& leases, co
       history_(history),
       wall_clock_(std::move(wall_clock)),
       busy_until_(std::move(busy_until)),
-      users_(std::move(users)),
       last_known_age_(last_known_age),
       unreachable_after_(unreachable_after) {}
 
@@ -75,13 +72,9 @@ void LeaderDuties::member_reached(MemberId member, std::string client_endpoint, 
   compared_ = Index();  // it may have come back with another state than it had
 }
 
-/// What a founder said is announced all the same: the others are not to wait until it comes back.
 void LeaderDuties::member_lost(MemberId member) {
   had_outage_ = true;
-  const auto reached = reached_.find(member);
-  if (reached == reached_.end()) return;
-  reached->second.is_lost = true;
-  if (machine_.feature_level() > state::level::kFirst) reached_.erase(reached);
+  reached_.erase(member);
 }
 
 void LeaderDuties::member_overloaded(Instant now, milliseconds busy) {
@@ -95,27 +88,6 @@ void LeaderDuties::resumed(Instant now, Duration pause) {
   if (pause <= 2 * awaited_pause_) return;
   awaited_pause_ = pause;
   expire_checks_from_ = now + std::min<Duration>(pause, kMaxWaitForReports);
-}
-
-LeaderDuties::FirstRise LeaderDuties::first_rise() const {
-  if (machine_.feature_level() > state::level::kFirst || machine_.revision()) return FirstRise::kOver;
-  FirstRise rise = FirstRise::kSoon;
-  for (const MemberId member : raft::all_members(members_())) {
-    const auto reached = reached_.find(member);
-    if (reached == reached_.end()) {
-      if (machine_.level_of(member) == state::level::kFirst) rise = FirstRise::kUncertain;
-    } else if (reached->second.feature_level == state::level::kFirst) {
-      return FirstRise::kOver;
-    }
-  }
-  return rise;
-}
-
-bool LeaderDuties::all_support(std::uint16_t level) const {
-  return std::ranges::all_of(raft::all_members(members_()), [&](MemberId member) {
-    const auto reached = reached_.find(member);
-    return reached != reached_.end() && reached->second.feature_level >= level;
-  });
 }
 
 void LeaderDuties::run(Instant now) {
@@ -177,22 +149,19 @@ void LeaderDuties::time_out_waiters(Instant now) {
 }
 
 std::optional<ClusterTime> LeaderDuties::next_loss_deadline() const {
-  if (last_known_age_ == milliseconds(0) || machine_.feature_level() < state::level::kAddressReuse)
-    return std::nullopt;
+  if (last_known_age_ == milliseconds(0)) return std::nullopt;
   const auto lost = machine_.registry().marks().oldest_loss();
   return lost ? std::optional(*lost + last_known_age_) : std::nullopt;
 }
 
 std::optional<ClusterTime> LeaderDuties::next_silence_deadline() const {
   const auto& awaited = machine_.catalog().awaited_reports();
-  if (awaited.empty() || unreachable_after_ == milliseconds(0) ||
-      machine_.feature_level() < state::level::kDeadInstances)
-    return std::nullopt;
+  if (awaited.empty() || unreachable_after_ == milliseconds(0)) return std::nullopt;
   return awaited.begin()->first;
 }
 
 std::optional<ClusterTime> LeaderDuties::next_check_deadline() const {
-  auto first = machine_.registry().next_deadline(machine_.feature_level() >= state::level::kRouting);
+  auto first = machine_.registry().next_deadline();
   const auto include = [&first](ClusterTime time) { first = std::min(time, first.value_or(time)); };
   if (const auto* const of_catalog = machine_.catalog().next_deadline())
     include(std::get<ClusterTime>(*of_catalog));
@@ -208,8 +177,7 @@ void LeaderDuties::expire_checks(Instant now) {
   if (!deadline || expiring_checks_ || now < expire_checks_from_ || *deadline > clock_.at(now)) return;
   expiring_checks_ = true;
   expire_checks_from_ = now + kBetweenCheckExpiries;
-  const bool grants_grace = machine_.feature_level() >= state::level::kSharedCatalog &&
-                            machine_.catalog().next_deadline() != nullptr;
+  const bool grants_grace = machine_.catalog().next_deadline() != nullptr;
   propose(state::ExpireChecks{grants_grace ? outage_end_ : ClusterTime(0),
                               next_loss_deadline() ? last_known_age_ : milliseconds(0),
                               next_silence_deadline() ? unreachable_after_ : milliseconds(0)},
@@ -218,9 +186,6 @@ void LeaderDuties::expire_checks(Instant now) {
 
 void LeaderDuties::announce_members() {
   announcements_due_ = false;
-  if (machine_.feature_level() > state::level::kFirst) {
-    std::erase_if(reached_, [](const auto& member) { return member.second.is_lost; });
-  }
   for (const auto& [id, reached] : reached_) {
     const raft::Member* member = raft::find_member(members_(), id);
     if (!member) continue;
@@ -245,11 +210,8 @@ void LeaderDuties::raise_feature_level() {
   for (const MemberId member : raft::all_members(members_())) {
     lowest = std::min(lowest, machine_.level_of(member));
   }
-  if (lowest <= machine_.feature_level()) return;
-  std::optional<state::Operation> command = state::RaiseFeatureLevel{lowest};
-  if (users_ && is_new_cluster(machine_)) command = next_setup_command(*users_, machine_, lowest);
-  if (!command || std::exchange(level_under_way_, true)) return;
-  propose(*std::move(command), [this] {
+  if (lowest <= machine_.feature_level() || std::exchange(level_under_way_, true)) return;
+  propose(state::RaiseFeatureLevel{lowest}, [this] {
     level_under_way_ = false;
     level_due_ = true;
   });
@@ -282,7 +244,6 @@ void LeaderDuties::propose_compaction(Revision first, Instant now) {
 bool LeaderDuties::wants_comparison() const {
   const raft::Membership& members = members_();
   return !comparing_ && machine_.applied() > compared_ &&
-         machine_.feature_level() >= state::level::kSecondRelease &&
          members.voters.size() + members.learners.size() > 1;
 }
 

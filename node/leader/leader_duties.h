@@ -13,7 +13,6 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "node/history/history_limits.h"
-#include "node/initial_users.h"
 #include "node/leader/lease_clock.h"
 #include "raft/types.h"
 #include "state/command.h"
@@ -67,8 +66,8 @@ class LeaderDuties {
 
   LeaderDuties(const state::Machine& machine, LeaseClock& leases, const ClusterClock& clock, Members members,
                Propose propose, const HistoryLimits& history = {}, std::function<WallTime()> wall_clock = {},
-               std::function<Instant(Instant)> busy_until = {}, std::optional<InitialUsers> users = {},
-               milliseconds last_known_age = {}, milliseconds unreachable_after = {});
+               std::function<Instant(Instant)> busy_until = {}, milliseconds last_known_age = {},
+               milliseconds unreachable_after = {});
 
   /// Requires: `leases` and `clock` run.
   void start_leading();
@@ -85,16 +84,6 @@ class LeaderDuties {
   void member_overloaded(Instant now, milliseconds busy);
   /// This process did not run for `pause`, so it could not receive renewals or reports of health.
   void resumed(Instant now, Duration pause);
-  /// Of the feature level of a cluster to which nothing was written yet: what clients write waits for it, so
-  /// that every new cluster begins with the same revision.
-  enum class FirstRise {
-    kOver,       ///< or it will not come: a member supports no more
-    kSoon,       ///< every member has said what it supports
-    kUncertain,  ///< one of them has not
-  };
-  FirstRise first_rise() const;
-  /// Whether every member is connected and supports the level, even if the log has no announcements yet.
-  bool all_support(std::uint16_t level) const;
   /// What was proposed was refused: the same again at once would be refused again.
   void pause_until(Instant until) { resume_at_ = until; }
   /// All members stand still meanwhile. Renewals of leases that come then are heard, and confirmed by the
@@ -138,7 +127,6 @@ class LeaderDuties {
   const HistoryLimits history_;                       // as the options say
   const std::function<WallTime()> wall_clock_;        // may be none
   const std::function<Instant(Instant)> busy_until_;  // Options::busy_until
-  const std::optional<InitialUsers> users_;           // Options::initial_users
   const milliseconds last_known_age_;                 // Options::last_known_age
   const milliseconds unreachable_after_;              // Options::unreachable_after
 
@@ -158,8 +146,7 @@ class LeaderDuties {
   Duration awaited_pause_{0};  // that has postponed expire_checks_from_, until that time
   struct Reached {
     std::string client_endpoint;
-    std::uint16_t feature_level = state::level::kFirst;
-    bool is_lost = false;
+    std::uint16_t feature_level = kOldestServedLevel;
   };
   std::map<MemberId, Reached> reached_;
   std::set<MemberId> announcing_;

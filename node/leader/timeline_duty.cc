@@ -38,8 +38,7 @@ std::optional<state::RecordCluster> TimelineDuty::run(Instant now, const raft::M
                    {{"count", count}, {"lock", locks_.last.subject}, {"owner", locks_.last.id}});
   }
 
-  if (!is_record_due_ || membership.is_joint() || machine_.feature_level() < state::level::kTimeline)
-    return std::nullopt;
+  if (!is_record_due_ || membership.is_joint()) return std::nullopt;
   is_record_due_ = false;
   state::RecordCluster record;
   for (const raft::Member& voter : membership.voters) record.members[voter.id] = {voter.name, true};
@@ -50,10 +49,8 @@ std::optional<state::RecordCluster> TimelineDuty::run(Instant now, const raft::M
   record.disconnected = silent_.disconnected;
   if (std::exchange(is_new_leader_, false)) {
     record.new_leader = name_;
-    if (machine_.feature_level() >= state::level::kReasons) {
-      record.election_reason = election_.text;
-      record.is_election_requested = election_.is_requested;
-    }
+    record.election_reason = election_.text;
+    record.is_election_requested = election_.is_requested;
   } else if (std::ranges::equal(record.members, machine_.tables().timeline.rows().members.all())) {
     return std::nullopt;
   }

@@ -6,7 +6,6 @@
 #include "base/seeded_bug.h"
 #include "node/membership/admission.h"
 #include "raft/quorum.h"
-#include "state/feature_level.h"
 
 namespace holdfast::node {
 
@@ -141,7 +140,6 @@ ClusterObservations MembershipManager::observe() {
 
 void MembershipManager::change_membership() {
   if (is_changing_ || !node_.is_membership_settled()) return;
-  if (node_.machine().feature_level() < state::level::kManagedMembership) return;
   std::vector<PlannedChange> changes;
   if (options_.pattern) changes = automatic_changes(*options_.pattern, node_.membership(), observe());
   for (PlannedChange& promotion : promotions(node_.membership())) changes.push_back(std::move(promotion));

@@ -295,7 +295,7 @@ class DemandEstimator {
                           bool has_lease, bool is_lock = false) const {
     const std::size_t key_bytes = key.size();
     const std::size_t before = old != nullptr ? config::memory_bytes(*old) : 0;
-    const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease, tables_);
+    const std::size_t after = new_key_bytes(key_bytes, value_bytes, has_lease);
     // Any user can overwrite a value with one as large, so the comparison leaves out the user's name.
     const bool is_larger =
         old == nullptr || config::memory_bytes(key_bytes, value_bytes, has_lease) >
@@ -340,9 +340,8 @@ class DemandEstimator {
 }  // namespace
 
 std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
-                          const state::Tables& tables, std::size_t user_bytes) {
-  const bool is_large = value_bytes >= config::ConfigTable::kLargeValueBytes &&
-                        tables.feature_level >= state::level::kLargeValues;
+                          std::size_t user_bytes) {
+  const bool is_large = value_bytes >= config::ConfigTable::kLargeValueBytes;
   return config::memory_bytes(key_bytes, value_bytes + user_bytes, has_lease) -
          (is_large ? config::uncounted_bytes(value_bytes) : 0);
 }

@@ -27,7 +27,7 @@ struct MemoryDemand {
 
 /// The estimate of a key that is written now. `user_bytes`: the length of the writer's name.
 std::size_t new_key_bytes(std::size_t key_bytes, std::size_t value_bytes, bool has_lease,
-                          const state::Tables& tables, std::size_t user_bytes = 0);
+                          std::size_t user_bytes = 0);
 
 /// The growth of one key, service or lock.
 struct NamedDemand {

@@ -136,8 +136,7 @@ Result<std::size_t> MemoryQuota::admit(const state::Command& command, const NetE
   std::uint64_t used = grown_by(use.total(), pending_bytes);
   // The most common write skips the lookup of its key while there is plenty of memory.
   if (const auto* const put = std::get_if<config::Put>(&command.operation); put != nullptr && !is_stalled) {
-    const std::size_t bytes =
-        new_key_bytes(put->key.size(), put->value.size(), bool(put->lease), machine_.tables());
+    const std::size_t bytes = new_key_bytes(put->key.size(), put->value.size(), bool(put->lease));
     if (used + bytes < percent(kWarningPercent)) return bytes;
   }
 

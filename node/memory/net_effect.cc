@@ -81,7 +81,7 @@ class EffectCounter {
 
   void add_put(const std::string& key, std::size_t value_bytes, bool has_lease, NetEffect& sum) {
     if (purpose_ == Purpose::kForecast) sum.growth[kWrittenTotal] += signed_bytes(key.size() + value_bytes);
-    charge(key, signed_bytes(new_key_bytes(key.size(), value_bytes, has_lease, tables_, user_bytes_)), sum);
+    charge(key, signed_bytes(new_key_bytes(key.size(), value_bytes, has_lease, user_bytes_)), sum);
     tables_.config.visit_rows(config::KeyRange::one(key), 1,
                               [this, &sum](const config::Row& row) { credit(row, sum); });
   }
@@ -112,7 +112,7 @@ class EffectCounter {
   /// A key records the user who wrote it. A longer name alone must not make a rollback count as growth.
   std::size_t credited_bytes(const config::KeyValue& old) const {
     if (purpose_ == Purpose::kForecast) return config::memory_bytes(old);
-    return new_key_bytes(old.key().size(), old.value().size(), bool(old.lease()), tables_,
+    return new_key_bytes(old.key().size(), old.value().size(), bool(old.lease()),
                          std::max(user_bytes_, old.user().size()));
   }
 

@@ -57,7 +57,6 @@ void WatcherList::report(std::uint64_t number, Revision revision, bool is_reject
 }
 
 void WatcherList::add_event(const ListedWatch& watch, const std::string& prefix) {
-  if (node_.machine().feature_level() < state::level::kRejectedSettings) return;
   const auto& client = watch.caller.charged.client;
   WaitingEvent event{state::RecordMember::rejection(prefix, watch.rejected),
                      client ? client->account->number : 0};

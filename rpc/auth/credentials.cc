@@ -217,12 +217,7 @@ void log_in(const SharedPasswordCall& call, const LogIn& login) {
 }
 
 void change_password(const SharedPasswordCall& call, const ChangePassword& change) {
-  const std::uint16_t level = call->node.machine().feature_level();
-  if (auto able = state::first_error(state::check_level(state::level::kTokenRotation, level),
-                                     check_secrets(call->gate));
-      !able) {
-    return call->pending.end(fail(able.error()));
-  }
+  if (auto able = check_secrets(call->gate); !able) return call->pending.end(fail(able.error()));
   auto replace = [call, user = change.user, current_hash = call->stored_hash(change.user)](std::string hash) {
     // The call has no authenticated user, so the call cannot use a session.
     call->proposer.write<state::Done>(

@@ -17,8 +17,7 @@ struct LoadIssuer {
   std::string key_set;  ///< a JWK Set
   milliseconds overlap{0};
 
-  using Declaration =
-      Declare<"set_issuer", state::Done, level::kFirst, Limits::kValidated, Filter::kNone, Has::kAudit>;
+  using Declaration = Declare<"set_issuer", state::Done, Limits::kValidated, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const {
@@ -59,8 +58,7 @@ struct IssuerList {
 struct ListIssuers {
   std::optional<Page> page = {};
 
-  using Declaration =
-      Declare<"list_issuers", IssuerList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
+  using Declaration = Declare<"list_issuers", IssuerList, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   std::size_t cost() const { return kCostOfPage; }

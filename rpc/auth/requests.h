@@ -16,7 +16,7 @@ class Loop;
 /// Letters, a dot, and the index of the entry that made it.
 struct IssuedToken {
   std::string text;
-  std::string id = {};            ///< auth::token_id(); empty if an older leader issued the token
+  std::string id = {};            ///< auth::token_id()
   milliseconds refresh_after{0};  ///< when to replace a login that ends with its JWT
 };
 
@@ -27,8 +27,8 @@ struct LogIn {
   bool reuse = false;         ///< a login that this host got for the same password will do
   bool serializable = false;  ///< needs no quorum; see Gate::add_local_login()
 
-  using Declaration = Declare<"log_in", IssuedToken, level::kFirst, Limits::kValidated, Filter::kNone,
-                              Has::kPasswordUser, Has::kAuditCategory, Has::kAudit>;
+  using Declaration = Declare<"log_in", IssuedToken, Limits::kValidated, Filter::kNone, Has::kPasswordUser,
+                              Has::kAuditCategory, Has::kAudit>;
   Route route() const {
     return Route::read(serializable ? AnsweredBy::kThisMember : AnsweredBy::kLeader, serializable);
   }
@@ -43,8 +43,7 @@ struct LogIn {
 
 /// Ends the caller's token.
 struct LogOut {
-  using Declaration =
-      Declare<"log_out", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
+  using Declaration = Declare<"log_out", state::Done, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.login(); }
   void audit(AuditRecord& record) const { record.own_user(); }
@@ -55,8 +54,7 @@ struct IssueToken {
   std::string user;
   milliseconds ttl{0};
 
-  using Declaration =
-      Declare<"issue_token", IssuedToken, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
+  using Declaration = Declare<"issue_token", IssuedToken, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("user:" + user); }
@@ -67,8 +65,7 @@ struct ChangeAuth {
   auth::Change change;
   std::string password = {};  ///< becomes the change's hash; empty: none
 
-  using Declaration =
-      Declare<"change_auth", state::Done, level::kFirst, Limits::kValidated, Filter::kNone, Has::kAudit>;
+  using Declaration = Declare<"change_auth", state::Done, Limits::kValidated, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { state::OperationTraits<auth::Change>::add_uses(change, uses); }
   void audit(AuditRecord& record) const;
@@ -83,8 +80,8 @@ struct ChangePassword {
   std::string current_password;
   std::string new_password;
 
-  using Declaration = Declare<"change_password", state::Done, level::kFirst, Limits::kValidated,
-                              Filter::kNone, Has::kPasswordUser, Has::kAudit>;
+  using Declaration = Declare<"change_password", state::Done, Limits::kValidated, Filter::kNone,
+                              Has::kPasswordUser, Has::kAudit>;
   Route route() const { return {AnsweredBy::kLeader, IfLost::kUnknown, Consistency::kLinearizable}; }
   void add_uses(Uses&) const {}  // the current password authenticates the user
   const std::string& password_user() const { return user; }
@@ -120,8 +117,7 @@ struct ShowAuth {
   std::optional<Page> page = {};  ///< of users, of roles, or of one user's roles
   bool serializable = false;
 
-  using Declaration =
-      Declare<"show_auth", AuthView, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
+  using Declaration = Declare<"show_auth", AuthView, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses& uses) const;
   std::size_t cost() const { return kCostOfPage; }
@@ -138,7 +134,7 @@ struct CheckRight {
   std::string user;
   Right right;
 
-  using Declaration = Declare<"check_right", RightVerdict, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"check_right", RightVerdict, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kUser, user); }
   Result<void> validate() const { return state::check_right(right); }

@@ -25,8 +25,7 @@ struct ListTokens {
   std::string user;
   std::optional<Page> page = {};
 
-  using Declaration =
-      Declare<"list_tokens", TokenList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
+  using Declaration = Declare<"list_tokens", TokenList, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kUser, user); }
   std::size_t cost() const { return kCostOfPage; }

@@ -18,7 +18,7 @@ using Prober = std::function<void(catalog::Shared<catalog::Check>, Callback<void
 struct RunProbe {
   catalog::Key check;
 
-  using Declaration = Declare<"run_probe", ProbeOutcome, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"run_probe", ProbeOutcome, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void start(const node::Node& node, const Prober& prober, Pending pending) const;

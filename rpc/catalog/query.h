@@ -93,8 +93,8 @@ struct QueryCatalog {
   /// The index that the result depends on, as a catalog::topic_key(). Requires: !reads_keys().
   std::string topic() const;
 
-  using Declaration = Declare<"query_catalog", CatalogAnswer, level::kFirst, Limits::kMessageSize,
-                              Filter::kInRead, Has::kWaitsFor, Has::kSetsChanged, Has::kCost>;
+  using Declaration = Declare<"query_catalog", CatalogAnswer, Limits::kMessageSize, Filter::kInRead,
+                              Has::kWaitsFor, Has::kSetsChanged, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, serializable); }
   void add_uses(Uses& uses) const;
   node::Subject waits_for(SubjectStorage& storage) const;

@@ -18,10 +18,7 @@ constexpr milliseconds kCapacityLifetime{3000};
 std::uint64_t free_watch_bytes(const MemberStatus& member) {
   if (!member.answered || member.leader.empty()) return 0;
   const MemberStatus::Memory memory = member.memory.value_or(MemberStatus::Memory());
-  if (memory.watch_budget == 0) {
-    // Version 0.6.0 reports only this warning.
-    return std::ranges::count(member.conditions, "many_watches", &node::Condition::name) > 0 ? 0 : UINT64_MAX;
-  }
+  if (memory.watch_budget == 0) return UINT64_MAX;
   const std::uint64_t share = memory.watch_budget - memory.watch_budget / 5;
   return share - std::min(share, memory.watches);
 }

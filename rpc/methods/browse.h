@@ -38,8 +38,8 @@ struct BrowseKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"browse_keys", KeyListing, level::kRouting, Limits::kValidated, Filter::kInRead,
-                              Has::kWaitsFor, Has::kCost>;
+  using Declaration =
+      Declare<"browse_keys", KeyListing, Limits::kValidated, Filter::kInRead, Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   node::Subject waits_for(SubjectStorage& storage) const {
@@ -60,8 +60,8 @@ struct SearchKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"search_keys", KeyListing, level::kRouting, Limits::kValidated, Filter::kInRead,
-                              Has::kWaitsFor, Has::kCost>;
+  using Declaration =
+      Declare<"search_keys", KeyListing, Limits::kValidated, Filter::kInRead, Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   node::Subject waits_for(SubjectStorage& storage) const {

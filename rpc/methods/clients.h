@@ -65,7 +65,7 @@ struct ShowClients {
   std::string user = {};    ///< empty: all clients that the caller may see
   std::uint32_t limit = 0;  ///< the length of each list; zero: the default
 
-  using Declaration = Declare<"show_clients", ClientReport, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"show_clients", ClientReport, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.login(); }  // start() limits the report to what the user may see
   Result<void> validate() const;

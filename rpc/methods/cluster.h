@@ -36,8 +36,7 @@ void check_position(node::Node& node, const Identity& identity, const Position& 
 
 /// Answered with its position: where a watch from now on begins.
 struct NewestRevision {
-  using Declaration =
-      Declare<"newest_revision", Position, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"newest_revision", Position, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember); }
   void add_uses(Uses&) const {}  // probes use it
   Result<Position> read(const node::Node& node, const Identity& identity) const;
@@ -52,8 +51,7 @@ struct HistoryComparison {
 struct CompareHistory {
   Position seen;
 
-  using Declaration =
-      Declare<"compare_history", HistoryComparison, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"compare_history", HistoryComparison, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember); }
   void add_uses(Uses&) const {}  // reveals no more than NewestRevision
   Result<HistoryComparison> read(const node::Node& node, const Identity& identity) const;
@@ -81,7 +79,7 @@ struct MemberList {
 struct ListMembers {
   bool serializable = false;
 
-  using Declaration = Declare<"list_members", MemberList, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"list_members", MemberList, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses&) const {}  // for joining members, and for etcd's clients before they log in
   Result<MemberList> read(const MemberInfo& member) const;
@@ -98,8 +96,7 @@ struct AddMember {
   std::string peer_address;
   bool is_to_vote = false;
 
-  using Declaration =
-      Declare<"add_member", MemberChanged, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
+  using Declaration = Declare<"add_member", MemberChanged, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const {
@@ -110,8 +107,8 @@ struct AddMember {
 struct PromoteMember {
   std::string name;
 
-  using Declaration = Declare<"promote_member", MemberChanged, level::kFirst, Limits::kMessageSize,
-                              Filter::kNone, Has::kAudit>;
+  using Declaration =
+      Declare<"promote_member", MemberChanged, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name); }
@@ -120,8 +117,8 @@ struct PromoteMember {
 struct RemoveMember {
   std::string name;
 
-  using Declaration = Declare<"remove_member", MemberChanged, level::kFirst, Limits::kMessageSize,
-                              Filter::kNone, Has::kAudit>;
+  using Declaration =
+      Declare<"remove_member", MemberChanged, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name); }
@@ -131,8 +128,8 @@ struct ReplaceMember {
   std::string name;
   std::string new_name;  ///< a learner that takes over
 
-  using Declaration = Declare<"replace_member", MemberChanged, level::kFirst, Limits::kMessageSize,
-                              Filter::kNone, Has::kAudit>;
+  using Declaration =
+      Declare<"replace_member", MemberChanged, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kUnknown); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name).text("replacement", new_name); }
@@ -141,8 +138,8 @@ struct ReplaceMember {
 struct ResizeCluster {
   std::uint32_t size = 0;
 
-  using Declaration = Declare<"resize_cluster", MemberChanged, level::kManagedMembership,
-                              Limits::kMessageSize, Filter::kNone, Has::kAudit>;
+  using Declaration =
+      Declare<"resize_cluster", MemberChanged, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::write(IfLost::kRepeat); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.details().text("size", std::to_string(size)); }
@@ -156,8 +153,8 @@ struct LeadershipTransferred {
 struct TransferLeadership {
   std::string name;
 
-  using Declaration = Declare<"transfer_leadership", LeadershipTransferred, level::kFirst,
-                              Limits::kMessageSize, Filter::kNone, Has::kAudit>;
+  using Declaration =
+      Declare<"transfer_leadership", LeadershipTransferred, Limits::kMessageSize, Filter::kNone, Has::kAudit>;
   Route route() const { return Route::to(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void audit(AuditRecord& record) const { record.resource("member:" + name); }
@@ -166,7 +163,7 @@ struct TransferLeadership {
 
 /// What this member says of itself.
 struct OwnStatus {
-  using Declaration = Declare<"own_status", MemberStatus, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"own_status", MemberStatus, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses&) const {}  // clients choose a member with it
   Result<MemberStatus> read(const MemberInfo& member) const { return own_status(member); }
@@ -175,8 +172,8 @@ struct OwnStatus {
 struct ShowStatus {
   bool for_alarms = false;  ///< only etcd's alarms are told of it, which every user may see
 
-  using Declaration = Declare<"show_status", ClusterStatus, level::kFirst, Limits::kMessageSize,
-                              Filter::kNone, Has::kCredentials>;
+  using Declaration =
+      Declare<"show_status", ClusterStatus, Limits::kMessageSize, Filter::kNone, Has::kCredentials>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { for_alarms ? uses.login() : uses.cluster(How::kRead); }
   Credentials credentials() const { return Credentials::kLocalLogin; }
@@ -185,7 +182,7 @@ struct ShowStatus {
 
 /// Whom this member takes the caller for.
 struct ShowCaller {
-  using Declaration = Declare<"show_caller", Caller, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"show_caller", Caller, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses&) const {}
   void start(Pending pending) const;
@@ -201,8 +198,7 @@ struct Endpoints {
 struct AwaitEndpoints {
   Endpoints known;
 
-  using Declaration =
-      Declare<"await_endpoints", Endpoints, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"await_endpoints", Endpoints, Limits::kMessageSize, Filter::kNone>;
   Route route() const {
     return Route::to(AnsweredBy::kThisMember, known.list.empty() ? Route::kNoFlags : Route::kWaitsForChange);
   }

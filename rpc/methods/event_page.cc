@@ -67,7 +67,8 @@ WallTime complete_since(const node::Node& node, const EventSelection& selection,
 
 timeline::Cause key_cause(const config::Change& change) {
   if (const std::uint64_t cause = change.deletion_cause()) return static_cast<timeline::Cause>(cause);
-  // No cause is recorded below level::kReasons, nor for the put with which a session releases its key.
+  // Releases before 0.6.0 stored no cause. None is recorded for the put with which a session releases its
+  // key.
   const bool may_have_expired = change.before && change.user().empty() &&
                                 ((change.before.lease() && !change.is_put()) ||
                                  (change.before.extras().holder && !change.extras().holder));
@@ -199,8 +200,7 @@ EventSelection::EventSelection(const state::Tables& tables, const Gate& gate, co
   if (filter.kinds.empty())
     kinds_ = {!filter.service.empty(), !filter.lock.empty(), !filter.prefix.empty(), false, false};
   for (const EventKind kind : filter.kinds) kinds_.at(static_cast<std::size_t>(kind)) = true;
-  if (kinds_ == decltype(kinds_)())
-    kinds_ = {true, true, true, true, tables.feature_level >= state::level::kReasons};
+  if (kinds_ == decltype(kinds_)()) kinds_.fill(true);
   if (tables.auth.mode() == auth::Mode::kOn &&
       !state::has_access(tables, user, {Use::How::kRead, Use::What::kCluster}))
     kinds_.at(static_cast<std::size_t>(EventKind::kCluster)) = false;

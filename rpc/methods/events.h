@@ -43,8 +43,7 @@ struct ListEvents {
   std::optional<Page> page = {};
   bool fold = false;
 
-  using Declaration =
-      Declare<"list_events", EventList, level::kTimeline, Limits::kValidated, Filter::kInRead>;
+  using Declaration = Declare<"list_events", EventList, Limits::kValidated, Filter::kInRead>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   Result<void> validate() const;
@@ -67,8 +66,7 @@ struct ListLosses {
   bool serializable = false;
   std::optional<Page> page = {};
 
-  using Declaration =
-      Declare<"list_losses", LossList, level::kTimeline, Limits::kMessageSize, Filter::kInRead, Has::kCost>;
+  using Declaration = Declare<"list_losses", LossList, Limits::kMessageSize, Filter::kInRead, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }

@@ -9,7 +9,6 @@
 #include "rpc/propose.h"
 #include "rpc/reads/range_read.h"
 #include "rpc/wire_size.h"
-#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -134,14 +133,9 @@ void FindRevision::start(node::Node& node, Pending pending) const {
   });
 }
 
-config::Delete DeleteRange::operation(const node::Node& node) const {
+config::Delete DeleteRange::operation() const {
   config::Delete bounded = remove;
-  const std::uint16_t level = node.machine().feature_level();
-  if (level < state::level::kBoundedDeletes || remove.range.is_one_key()) {
-    bounded.partial = false;
-  } else if (level < state::level::kSecondRelease) {
-    bounded.most = limits::kDeleteBatch;
-  }
+  if (remove.range.is_one_key()) bounded.partial = false;
   return bounded;
 }
 
@@ -150,8 +144,7 @@ void Compact::start(const node::Node& node, Proposer& proposer, Duration within,
   const Revision end = node.machine().revision().next();
   if (auto exists = check_compaction(first, end); !exists)
     return pending.end(fail(std::move(exists.error())));
-  const bool is_recorded = node.machine().feature_level() >= state::level::kMemberReports;
-  proposer.write<state::Done>({state::CompactHistory{first ? first : end, is_recorded}}, within,
+  proposer.write<state::Done>({state::CompactHistory{first ? first : end, /*is_requested=*/true}}, within,
                               std::move(pending));
 }
 

@@ -58,11 +58,10 @@ struct GetRange {
            !create_revision.is_set();
   }
 
-  using Declaration = Declare<"get_range", RangePage, level::kFirst, Limits::kValidated, Filter::kNone,
-                              Has::kLevelOfFields, Has::kWaitsFor, Has::kFixedRevision>;
+  using Declaration =
+      Declare<"get_range", RangePage, Limits::kValidated, Filter::kNone, Has::kWaitsFor, Has::kFixedRevision>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.keys(How::kRead, range); }
-  std::uint16_t level_of_fields() const { return is_plain() ? level::kFirst : level::kSecondRelease; }
   node::Subject waits_for(SubjectStorage&) const { return {node::Subject::Kind::kKeys, &range}; }
   Revision fixed_revision() const { return revision; }
   Result<void> validate() const;
@@ -79,8 +78,7 @@ struct ListChanges {
   std::string after = {};
   bool serializable = false;
 
-  using Declaration =
-      Declare<"list_changes", node::ChangesPage, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"list_changes", node::ChangesPage, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.keys(How::kRead, range); }
   void start(node::Node& node, Pending pending) const;
@@ -91,8 +89,7 @@ struct ListChanges {
 struct FindRevision {
   WallTime time{0};
 
-  using Declaration =
-      Declare<"find_revision", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"find_revision", state::Done, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember); }
   void add_uses(Uses& uses) const { uses.login(); }
   void start(node::Node& node, Pending pending) const;
@@ -105,16 +102,14 @@ struct Write<config::Put> : DeclareWrite<"put", config::Put, state::Done, Limits
   void audit(AuditRecord& record) const { record.lease(request.lease); }
 };
 
-/// What one command removes at most follows from the feature level.
 struct DeleteRange {
   config::Delete remove;
 
-  using Declaration =
-      Declare<"delete_range", state::Deleted, level::kFirst, Limits::kOperation, Filter::kNone>;
+  using Declaration = Declare<"delete_range", state::Deleted, Limits::kOperation, Filter::kNone>;
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
   void add_uses(Uses& uses) const { state::OperationTraits<config::Delete>::add_uses(remove, uses); }
   Result<void> validate() const { return state::OperationTraits<config::Delete>::validate(remove); }
-  config::Delete operation(const node::Node& node) const;
+  config::Delete operation() const;
 };
 
 /// The history begins with `first`, or after the newest revision if that is zero.
@@ -122,7 +117,7 @@ struct DeleteRange {
 struct Compact {
   Revision first;
 
-  using Declaration = Declare<"compact", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"compact", state::Done, Limits::kMessageSize, Filter::kNone>;
   Route route() const {
     return {AnsweredBy::kLeader, IfLost::kUnknown, Consistency::kLinearizable, Route::kCompaction};
   }

@@ -12,7 +12,7 @@ namespace holdfast::rpc {
 
 namespace {
 
-// Without pages, earlier releases list up to 50,000 leases, and that many still fit without their owners.
+// A list without pages holds 50,000 leases, which fit without their owners.
 constexpr std::size_t kListedLeaseBytes = kMaxAnswerBytes / 50'000;
 
 /// Adds a lease's keys, then its instances, then its lock claims, until the page is full.
@@ -92,19 +92,16 @@ bool may_read(const node::Node& node, UserId user, LeaseId lease) {
 
 KeptAlive kept_alive_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine,
                         bool has_claims) {
-  const bool counts_instances = machine.feature_level() >= state::level::kThirdRelease;
   KeptAlive answer;
-  answer.feature_level = state::level_for_leases(machine.feature_level());
+  answer.feature_level = machine.feature_level();
   answer.revision = machine.revision();
   answer.ttls.reserve(kept.size());
   for (const node::KeptAlive& lease : kept) {
     answer.ttls.push_back(lease.ttl);
     if (lease.ttl == milliseconds(0) && lease.claim.status != ClaimStatus::kLost)
       answer.ended.push_back(lease.lease);
-    if (!counts_instances) continue;
     const auto* const instances = machine.registry().attached_to(lease.lease);
     answer.instances.push_back(instances ? static_cast<std::uint32_t>(instances->size()) : 0);
-    if (answer.feature_level == 0) continue;
     const lease::Lease* const row = machine.leases().find(lease.lease);
     answer.sequences.push_back(row != nullptr ? row->sequence : 0);
     if (has_claims) answer.claims.push_back(lease.claim);

@@ -34,22 +34,22 @@ struct Write<state::RevokeLeases>
 struct KeptAlive {
   std::vector<milliseconds> ttls;  ///< of each lease asked for, in that order; zero: it was not extended
   std::vector<LeaseId> ended;      ///< the leases that have ended or never existed
-  std::vector<std::uint32_t> instances;       ///< registered under each; empty below level::kThirdRelease
-  std::uint16_t feature_level = 0;            ///< see state::level_for_leases()
-  std::vector<std::uint64_t> sequences = {};  ///< of each lease; empty below level::kLeaseOrder
-  std::vector<ClaimVerdict> claims = {};      ///< for KeepAlive::claims; empty below level::kLeaseOrder
-  Revision revision = {};                     ///< at which the leases were renewed; zero from an older leader
+  std::vector<std::uint32_t> instances;       ///< registered under each
+  std::uint16_t feature_level = 0;            ///< of the cluster
+  std::vector<std::uint64_t> sequences = {};  ///< of each lease
+  std::vector<ClaimVerdict> claims = {};      ///< for KeepAlive::claims
+  Revision revision = {};                     ///< at which the leases were renewed
 };
 KeptAlive kept_alive_of(const std::vector<node::KeptAlive>& kept, const state::Machine& machine,
                         bool has_claims);
 
 struct KeepAlive {
   std::vector<LeaseId> leases;
-  /// Empty, or one for each lease. An older leader ignores the field, and reports no feature level.
+  /// Empty, or one for each lease.
   std::vector<ClaimBelief> claims = {};
 
-  using Declaration = Declare<"keep_alive", KeptAlive, level::kFirst, Limits::kValidated, Filter::kNone,
-                              Has::kCredentials, Has::kAuditCategory>;
+  using Declaration = Declare<"keep_alive", KeptAlive, Limits::kValidated, Filter::kNone, Has::kCredentials,
+                              Has::kAuditCategory>;
   Route route() const { return Route::to(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const;
   Credentials credentials() const { return Credentials::kExpiredToken; }
@@ -75,7 +75,7 @@ struct ShowLease {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration = Declare<"show_lease", LeaseDetails, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"show_lease", LeaseDetails, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses& uses) const { uses.lease(How::kRead, lease); }
   Result<LeaseDetails> read(const node::Node& node) const;
@@ -90,8 +90,7 @@ struct ListLeases {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration =
-      Declare<"list_leases", LeaseList, level::kFirst, Limits::kMessageSize, Filter::kAfterRead, Has::kCost>;
+  using Declaration = Declare<"list_leases", LeaseList, Limits::kMessageSize, Filter::kAfterRead, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }
@@ -106,8 +105,7 @@ struct AttachedKeys {
 struct ListAttachedKeys {
   LeaseId lease;
 
-  using Declaration =
-      Declare<"list_attached_keys", AttachedKeys, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"list_attached_keys", AttachedKeys, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.lease(How::kRead, lease); }
   Result<AttachedKeys> read(const node::Node& node) const;
@@ -119,18 +117,16 @@ struct LeaseIds {
 /// All leases, however many, from the member that received the call. Only the leader tracks the remaining
 /// times, so the order on a follower is approximate.
 struct ListLocalLeaseIds {
-  using Declaration =
-      Declare<"list_local_lease_ids", LeaseIds, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  using Declaration = Declare<"list_local_lease_ids", LeaseIds, Limits::kMessageSize, Filter::kAfterRead>;
   Route route() const { return Route::read(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.login(); }
   Result<LeaseIds> read(const node::Node& node) const;
   static void filter(const node::Node& node, const Gate& gate, UserId user, LeaseIds& ids);
 };
 /// All leases from the leader, in the order in which they expire. An internal method.
-/// Errors: kLimitExceeded, if the list might not fit in a message; kNotEnabled, if the leader is too old.
+/// Errors: kLimitExceeded, if the list might not fit in a message.
 struct ListLeaseIds {
-  using Declaration =
-      Declare<"list_lease_ids", LeaseIds, level::kFirst, Limits::kMessageSize, Filter::kAfterRead>;
+  using Declaration = Declare<"list_lease_ids", LeaseIds, Limits::kMessageSize, Filter::kAfterRead>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const { uses.login(); }
   Result<LeaseIds> read(const node::Node& node) const;

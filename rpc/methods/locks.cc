@@ -87,13 +87,6 @@ Outcome outcome_of_enqueue(const state::Machine& machine, const lock::Acquire& a
   return standing(machine, acquire).value_or(node::Grant{Token(), machine.revision()});
 }
 
-/// A client takes a successful enqueue as proof that every member can serve its watch of claims.
-Result<void> check_can_enqueue(const node::Node& node) {
-  Result<void> enabled = state::check_level(state::level::kClaimGroups, node.machine().feature_level());
-  if (enabled || node.is_serving_leader()) return enabled;
-  return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
-}
-
 /// A client that releases an unlocked lock before its next renewal cannot know about the unlock, and may
 /// reuse the lease. The lease cannot be renewed, so the next lock would be lost too.
 bool is_new_claim_of_unlocked_lease(const state::Machine& machine, const lock::Acquire& acquire) {
@@ -106,31 +99,12 @@ bool is_new_claim_of_unlocked_lease(const state::Machine& machine, const lock::A
 
 }  // namespace
 
-std::uint16_t AcquireLock::level_of_fields() const {
-  // A leader may ignore these two terms, as start() does below their levels.
-  lock::Acquire essential = acquire;
-  essential.terms.around.clear();
-  essential.terms.inside.clear();
-  return std::max(state::level_with_order(essential),
-                  returns_when_queued ? level::kClaimGroups : level::kFirst);
-}
-
 /// The call's timeout bounds finding the leader and joining the queue. In the queue, the claim's own deadline
 /// counts, and the log keeps it.
 void AcquireLock::start(node::Node& node, Proposer& proposer, Duration within, Pending pending) const {
-  if (returns_when_queued) {
-    if (auto able = check_can_enqueue(node); !able) return pending.end(fail(std::move(able).error()));
-  }
   if (is_new_claim_of_unlocked_lease(node.machine(), acquire)) return pending.end(state::unlocked_lease());
-  Proposal proposal{acquire};
-  auto& proposed = std::get<lock::Acquire>(proposal.operation);
-  // They serve only to show cycles: a lock is not refused for them.
-  const std::uint16_t level = node.machine().feature_level();
-  if (level < state::level::kLockModes) proposed.terms.around.clear();
-  // Without nesting, the request waits for its turn.
-  if (level < state::level::kLockNesting) proposed.terms.inside.clear();
   proposer.propose<state::LockAnswer>(
-      std::move(proposal), within, std::move(pending),
+      Proposal{acquire}, within, std::move(pending),
       [&node, this](Pending wanted, const state::LockAnswer& answer) {
         const lock::Acquired& acquired = answer.acquired;
         if (acquired.token) {

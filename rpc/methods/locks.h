@@ -21,14 +21,12 @@ struct AcquireLock {
   /// locks/enqueue: a claim that has to wait is answered immediately, with the token zero.
   bool returns_when_queued = false;
 
-  using Declaration = Declare<"acquire_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone,
-                              Has::kLevelOfFields, Has::kAudit>;
+  using Declaration = Declare<"acquire_lock", node::Grant, Limits::kOperation, Filter::kNone, Has::kAudit>;
   Route route() const {
     return Route::write(IfLost::kRepeat,
                         acquire.queue && !returns_when_queued ? Route::kWaitsForLock : Route::kNoFlags);
   }
   void add_uses(Uses& uses) const { state::OperationTraits<lock::Acquire>::add_uses(acquire, uses); }
-  std::uint16_t level_of_fields() const;
   void audit(AuditRecord& record) const { record.lease(acquire.lease); }
   Result<void> validate() const { return state::OperationTraits<lock::Acquire>::validate(acquire); }
   void start(node::Node& node, Proposer& proposer, Duration within, Pending pending) const;
@@ -38,8 +36,7 @@ struct AcquireLock {
 struct DowngradeLock {
   lock::Downgrade downgrade;
 
-  using Declaration =
-      Declare<"downgrade_lock", node::Grant, level::kFirst, Limits::kOperation, Filter::kNone>;
+  using Declaration = Declare<"downgrade_lock", node::Grant, Limits::kOperation, Filter::kNone>;
   Route route() const { return Route::write(IfLost::kRepeat); }
   void add_uses(Uses& uses) const { state::OperationTraits<lock::Downgrade>::add_uses(downgrade, uses); }
   Result<void> validate() const { return state::OperationTraits<lock::Downgrade>::validate(downgrade); }
@@ -114,8 +111,8 @@ struct ShowLocks {
   std::string lock;
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"show_locks", LockList, level::kFirst, Limits::kMessageSize, Filter::kInRead,
-                              Has::kWaitsFor, Has::kCost>;
+  using Declaration =
+      Declare<"show_locks", LockList, Limits::kMessageSize, Filter::kInRead, Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const {
     lock.empty() ? uses.login() : uses.names(How::kRead, What::kLocks, lock);
@@ -145,8 +142,8 @@ struct InspectLocks {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration = Declare<"inspect_locks", LockReport, level::kFirst, Limits::kValidated, Filter::kInRead,
-                              Has::kWaitsFor>;
+  using Declaration =
+      Declare<"inspect_locks", LockReport, Limits::kValidated, Filter::kInRead, Has::kWaitsFor>;
   Route route() const;
   void add_uses(Uses& uses) const {
     lock.empty() ? uses.login() : uses.names(How::kRead, What::kLocks, lock);
@@ -175,8 +172,8 @@ struct ListHeldKeys {
   bool serializable = false;
   std::optional<Page> page = {};
 
-  using Declaration = Declare<"list_held_keys", HeldKeyList, level::kTimeline, Limits::kMessageSize,
-                              Filter::kInRead, Has::kCost>;
+  using Declaration =
+      Declare<"list_held_keys", HeldKeyList, Limits::kMessageSize, Filter::kInRead, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
   std::size_t cost() const { return kCostOfPage; }
@@ -191,7 +188,7 @@ struct CheckLock {
   std::string lock;
   Token token;
 
-  using Declaration = Declare<"check_lock", LockChecked, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"check_lock", LockChecked, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kLocks, lock); }
   Result<void> validate() const { return state::check_name("the lock's name", lock); }

@@ -23,7 +23,7 @@ struct Health {
   bool knows_leader = false;
 };
 struct CheckHealth {
-  using Declaration = Declare<"check_health", Health, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"check_health", Health, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses&) const {}  // load balancers use it
   Result<Health> read(const node::Node& node) const;
@@ -31,8 +31,7 @@ struct CheckHealth {
 
 /// The response refers to the components that keep the metrics. The protocol formats them.
 struct ReadMetrics {
-  using Declaration =
-      Declare<"read_metrics", const MemberInfo*, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"read_metrics", const MemberInfo*, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses&) const {}
   Result<const MemberInfo*> read(const MemberInfo& member) const { return &member; }
@@ -43,8 +42,7 @@ struct StateDigest {
   std::uint64_t value = 0;
 };
 struct DigestState {
-  using Declaration =
-      Declare<"digest_state", StateDigest, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"digest_state", StateDigest, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   Result<StateDigest> read(const node::Node& node) const;
@@ -59,7 +57,7 @@ struct KeysHash {
 struct HashKeys {
   Revision at;  ///< zero: the newest that this member has
 
-  using Declaration = Declare<"hash_keys", KeysHash, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"hash_keys", KeysHash, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, /*serializable=*/true); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void start(Loop& loop, node::Node& node, node::FairTaskQueue& answers, Pending pending) const;
@@ -68,8 +66,7 @@ struct HashKeys {
 /// Answered once all that was applied here by now is in a checkpoint. That lets go of the log below it, and
 /// of compacted history.
 struct WriteCheckpoint {
-  using Declaration =
-      Declare<"write_checkpoint", state::Done, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"write_checkpoint", state::Done, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   void start(node::Node& node, Pending pending) const;
@@ -99,8 +96,8 @@ struct MakeBackup {
   bool or_what_it_has = false;  ///< if it cannot do so in time: that may be all that is left
   bool for_etcd = false;        ///< see node::Backups::make_for_etcd()
 
-  using Declaration = Declare<"make_backup", std::shared_ptr<const Backup>, level::kFirst,
-                              Limits::kMessageSize, Filter::kNone, Has::kCredentials>;
+  using Declaration = Declare<"make_backup", std::shared_ptr<const Backup>, Limits::kMessageSize,
+                              Filter::kNone, Has::kCredentials>;
   Route route() const {
     return serializable ? Route::read(AnsweredBy::kThisMember, true) : Route::to(AnsweredBy::kThisMember);
   }

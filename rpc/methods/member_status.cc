@@ -145,7 +145,7 @@ MemberStatus own_status(const MemberInfo& self) {
   status.last_term = raft.last_term;
   status.last = raft.last;
   status.answered = true;
-  // Released clients move their watches away from a member that reports no leader.
+  // Clients move their watches away from a member that reports no leader.
   if (leader && !self.node.freshness().is_behind) status.leader = leader->name;
   status.cluster = self.identity.cluster;
   status.conditions = self.node.conditions();

@@ -44,7 +44,7 @@ struct MemberStatus {
     std::uint64_t quota = 0;
     std::uint64_t state = 0;
     std::uint64_t watches = 0;
-    std::uint64_t watch_budget = 0;  ///< zero: no limit, or the member runs 0.6.0 or older
+    std::uint64_t watch_budget = 0;  ///< zero: no limit
   };
 
   MemberId id;

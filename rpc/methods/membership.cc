@@ -13,7 +13,6 @@
 #include "rpc/member_info.h"
 #include "rpc/methods/cluster.h"
 #include "rpc/pending.h"
-#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -328,8 +327,7 @@ void AddMember::start(Loop& loop, node::Node& node, const MemberInfo& member, Du
   const auto edit = [&member, request = *this](const raft::Membership& now) {
     auto target = with_learner(now, member.identity.cluster, request.name, request.peer_address);
     const bool is_new = target && target->learners.size() > now.learners.size();
-    if (is_new && member.node.machine().feature_level() >= state::level::kManagedMembership)
-      target->learners.back().is_to_vote = request.is_to_vote;
+    if (is_new) target->learners.back().is_to_vote = request.is_to_vote;
     return target;
   };
   change(loop, node, name, edit, within, std::move(pending));

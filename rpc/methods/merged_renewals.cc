@@ -21,8 +21,7 @@ bool may_renew(const node::Node& node, Gate& gate, std::shared_ptr<const Caller>
   options.caller = std::move(caller);
   options.reach = Reach::kThisMember;
   const Request request = KeepAlive{{leases.begin(), leases.end()}};
-  return check_leader_can_authorize(node, options) && check_users_are_ready(node, options, request) &&
-         IdentityStage().authorize(gate, options, request);
+  return check_leader_can_authorize(node, options) && IdentityStage().authorize(gate, options, request);
 }
 
 /// An optional list of a response is empty, or has an entry for each lease.

@@ -33,8 +33,7 @@ struct MergedKeepAlive {
 
   void add(const KeepAlive& renewal, std::shared_ptr<const Caller> caller);
 
-  using Declaration = Declare<"merged_keep_alive", MergedKeptAlive, level::kMergedRenewals,
-                              Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"merged_keep_alive", MergedKeptAlive, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }
   Result<void> validate() const;

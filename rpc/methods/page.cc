@@ -51,9 +51,8 @@ void Pager::stop_at(const Cursor& next) {
 }
 
 Error Pager::too_large(const std::string& what) {
-  return {Errc::kLimitExceeded,
-          what + " exceed the response limit of " + std::to_string(kMaxAnswerBytes) +
-              " bytes; request them in pages, as the command and the library do from 0.4.0 on"};
+  return {Errc::kLimitExceeded, what + " exceed the response limit of " + std::to_string(kMaxAnswerBytes) +
+                                    " bytes; request them in pages"};
 }
 
 }  // namespace holdfast::rpc

@@ -41,8 +41,7 @@ struct ListQuotas {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration =
-      Declare<"list_quotas", QuotaList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
+  using Declaration = Declare<"list_quotas", QuotaList, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }  // read() skips the quotas that do not concern the user
   std::size_t cost() const { return kCostOfPage; }

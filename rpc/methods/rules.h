@@ -32,8 +32,7 @@ struct ListRules {
   std::optional<Page> page = {};
   bool serializable = false;
 
-  using Declaration =
-      Declare<"list_rules", RuleList, level::kFirst, Limits::kMessageSize, Filter::kNone, Has::kCost>;
+  using Declaration = Declare<"list_rules", RuleList, Limits::kMessageSize, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }  // read() skips the rules that do not concern the user
   std::size_t cost() const { return kCostOfPage; }

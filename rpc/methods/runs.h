@@ -27,8 +27,7 @@ struct ListRuns {
   std::string prefix = {};  ///< of the locks
   std::optional<Page> page = {};
 
-  using Declaration =
-      Declare<"list_runs", RunList, level::kFirst, Limits::kValidated, Filter::kNone, Has::kCost>;
+  using Declaration = Declare<"list_runs", RunList, Limits::kValidated, Filter::kNone, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const {
     uses.found.push_back({How::kRead, What::kLocks, config::KeyRange::prefix(prefix)});

@@ -61,12 +61,6 @@ std::vector<registry::NamedCheck> named_checks(const catalog::CatalogTable& tabl
 
 }  // namespace
 
-std::uint16_t Write<state::RegisterInstance>::level_of_fields() const {
-  // A client that registers again after an outage must succeed with a leader that ignores registered_at.
-  const std::uint16_t needed = state::level_with_order(request);
-  return needed == level::kThirdRelease ? level::kFirst : needed;
-}
-
 std::size_t Write<state::RegisterInstance>::content_bytes() const {
   return request.service.size() + instance_text_bytes(request.instance);
 }
@@ -140,12 +134,6 @@ std::vector<registry::Instance> member_instances(const node::Node& node) {
     instance.note = "The member that served this request cannot reach this member";
   }
   return instances;
-}
-
-std::uint16_t ResolveService::level_of_fields() const {
-  if (routable || !filter.id.empty()) return level::kRouting;
-  const bool filters_by_details = !filter.health.empty() || !filter.zone.empty() || !filter.version.empty();
-  return filters_by_details ? level::kHealth : level::kFirst;
 }
 
 Result<InstanceList> ResolveService::read(const node::Node& node) const {

@@ -14,11 +14,9 @@
 namespace holdfast::rpc {
 
 template <>
-struct Write<state::RegisterInstance>
-    : DeclareWrite<"register_instance", state::RegisterInstance, state::Done, Limits::kRequestSize,
-                   Has::kLevelOfFields, Has::kAudit> {
+struct Write<state::RegisterInstance> : DeclareWrite<"register_instance", state::RegisterInstance,
+                                                     state::Done, Limits::kRequestSize, Has::kAudit> {
   Route route() const { return Route::write(IfLost::kUnknown, Route::kOrdered); }
-  std::uint16_t level_of_fields() const;
   std::size_t content_bytes() const;
   void audit(AuditRecord& record) const;
 };
@@ -44,8 +42,7 @@ struct Write<state::MarkInstance>
   void audit(AuditRecord& record) const { record.details().text("instance", request.id); }
 };
 
-/// The listed instances of a service. An instance in maintenance is not counted under its health. A leader
-/// before 0.4.0 reports only `instances`.
+/// The listed instances of a service. An instance in maintenance is not counted under its health.
 struct InstanceCounts {
   std::uint64_t instances = 0;
   std::uint64_t passing = 0;
@@ -64,11 +61,10 @@ struct ListServices {
   std::optional<Page> page = {};
   std::string search = {};  ///< a part of the name, or of an instance's tag or address, in any letter case
 
-  using Declaration = Declare<"list_services", ServiceList, level::kFirst, Limits::kMessageSize,
-                              Filter::kInRead, Has::kLevelOfFields, Has::kWaitsFor, Has::kCost>;
+  using Declaration = Declare<"list_services", ServiceList, Limits::kMessageSize, Filter::kInRead,
+                              Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.login(); }
-  std::uint16_t level_of_fields() const { return search.empty() ? level::kFirst : level::kTimeline; }
   node::Subject waits_for(SubjectStorage&) const { return {node::Subject::Kind::kServices}; }
   std::size_t cost() const { return kCostOfPage; }
   Result<ServiceList> read(const node::Node& node, const Gate& gate, UserId user) const;
@@ -90,7 +86,7 @@ struct InstanceList {
   std::vector<registry::Instance> instances;
   Revision revision;
   PageEnd page = {};
-  std::optional<Routing> routing = {};  ///< none: from a member before 0.4.0
+  std::optional<Routing> routing = {};
   Revision changed = {};                ///< see ServiceList
 };
 struct ResolveService {
@@ -100,11 +96,10 @@ struct ResolveService {
   std::optional<Page> page = {};
   bool routable = false;  ///< only the instances that receive traffic
 
-  using Declaration = Declare<"resolve_service", InstanceList, level::kFirst, Limits::kMessageSize,
-                              Filter::kNone, Has::kLevelOfFields, Has::kWaitsFor, Has::kCost>;
+  using Declaration = Declare<"resolve_service", InstanceList, Limits::kMessageSize, Filter::kNone,
+                              Has::kWaitsFor, Has::kCost>;
   Route route() const { return Route::read(AnsweredBy::kAnyMember, serializable); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kServices, service); }
-  std::uint16_t level_of_fields() const;
   node::Subject waits_for(SubjectStorage&) const {
     return {node::Subject::Kind::kServices, nullptr, service};
   }
@@ -127,8 +122,8 @@ struct ListInstances {
   bool any_case = false;
   bool serializable = false;
 
-  using Declaration = Declare<"list_instances", ListedInstances, level::kFirst, Limits::kMessageSize,
-                              Filter::kAfterRead, Has::kCost, Has::kAudit>;
+  using Declaration = Declare<"list_instances", ListedInstances, Limits::kMessageSize, Filter::kAfterRead,
+                              Has::kCost, Has::kAudit>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, serializable); }
   void add_uses(Uses& uses) const;
   void audit(AuditRecord& record) const;

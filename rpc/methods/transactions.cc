@@ -243,12 +243,6 @@ void Transact::add_uses(Uses& uses) const {
   if (uses.found.empty()) uses.login();
 }
 
-std::uint16_t Transact::level_of_fields() const {
-  // A leader below kSecondRelease rejects transactions itself, but a later leader would ignore new fields.
-  const std::uint16_t needed = state::level_with_order(transaction);
-  return needed == level::kSecondRelease ? level::kFirst : needed;
-}
-
 Result<void> Transact::validate() const {
   auto valid = state::OperationTraits<Transaction>::validate(transaction);
   return valid ? check_reads(*this) : valid;

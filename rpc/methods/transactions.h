@@ -40,11 +40,10 @@ struct Transact {
   state::Transaction transaction;
   std::vector<Read> reads;  ///< one for each step that is no transaction
 
-  using Declaration = Declare<"transact", TransactionAnswer, level::kFirst, Limits::kRequestSize,
-                              Filter::kNone, Has::kLevelOfFields, Has::kCheckOperations>;
+  using Declaration =
+      Declare<"transact", TransactionAnswer, Limits::kRequestSize, Filter::kNone, Has::kCheckOperations>;
   Route route() const;
   void add_uses(Uses& uses) const;
-  std::uint16_t level_of_fields() const;
   std::size_t content_bytes() const { return state::content_bytes(transaction); }
   Result<void> check_operations(std::size_t limit) const {
     return state::check_operations(transaction, limit);
@@ -59,7 +58,7 @@ struct DryRunTransaction {
   Transact write;
   node::Growth earlier = {};
 
-  using Declaration = Declare<"dry_run", node::DryRun, level::kFirst, Limits::kRequestSize, Filter::kNone,
+  using Declaration = Declare<"dry_run", node::DryRun, Limits::kRequestSize, Filter::kNone,
                               Has::kCheckOperations, Has::kAuditCategory>;
   Route route() const { return Route::read(AnsweredBy::kLeader); }
   void add_uses(Uses& uses) const;

@@ -25,7 +25,7 @@ struct ShowUsage {
   std::string prefix = {};
   std::uint32_t limit = 0;  ///< the length of each list; zero: the default
 
-  using Declaration = Declare<"show_usage", Usage, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"show_usage", Usage, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.cluster(How::kAdminister); }  // the report reveals all names
   Result<void> validate() const;

@@ -143,7 +143,7 @@ struct WatchKeys {
 
   static constexpr std::size_t kMaxFurtherRanges = 31;
 
-  using Declaration = Declare<"watch_keys", OpenedWatch, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"watch_keys", OpenedWatch, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, /*serializable=*/true); }
   void add_uses(Uses& uses) const;
   Result<void> validate() const;
@@ -160,8 +160,7 @@ struct WatchService {
   bool routable = false;         ///< only the instances that receive traffic
   std::string client_name = {};
 
-  using Declaration =
-      Declare<"watch_service", OpenedWatch, level::kFirst, Limits::kMessageSize, Filter::kNone>;
+  using Declaration = Declare<"watch_service", OpenedWatch, Limits::kMessageSize, Filter::kNone>;
   Route route() const { return Route::read(AnsweredBy::kThisMember, !is_linearizable); }
   void add_uses(Uses& uses) const { uses.names(How::kRead, What::kServices, service); }
   void start(node::Node& node, const Identity& identity, OpenWatches& watches, Pending pending) const;
@@ -171,7 +170,7 @@ struct WatchService {
 struct WatchClaims {
   lock::ClaimGroup group = 0;
 
-  using Declaration = Declare<"watch_claims", OpenedWatch, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"watch_claims", OpenedWatch, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.login(); }  // Watch::take_claims() filters the claims
   Result<void> validate() const;

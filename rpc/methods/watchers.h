@@ -49,8 +49,7 @@ struct ListWatchers {
   bool problems_only = false;
   std::optional<Page> page = {};
 
-  using Declaration =
-      Declare<"list_watchers", WatcherReport, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"list_watchers", WatcherReport, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const;  // start() limits the list to what the user may see
   Result<void> validate() const;
@@ -63,8 +62,7 @@ struct ReportValidation {
   Revision revision;
   bool is_rejected = false;
 
-  using Declaration =
-      Declare<"report_validation", state::Done, level::kFirst, Limits::kValidated, Filter::kNone>;
+  using Declaration = Declare<"report_validation", state::Done, Limits::kValidated, Filter::kNone>;
   Route route() const { return Route::to(AnsweredBy::kThisMember); }
   void add_uses(Uses& uses) const { uses.login(); }  // start() compares the user with the watch's user
   Result<void> validate() const;

@@ -6,7 +6,7 @@ namespace holdfast::rpc {
 
 namespace {
 
-// DO NOT CHANGE: these prefixes are stored in the catalog, and members of 0.4.0 match them.
+// DO NOT CHANGE: these prefixes are stored in the catalog.
 constexpr std::string_view kNotAllowedPrefix = "Not allowed to call ";
 constexpr std::string_view kMemberAwayPrefix = "Not run because the member ";
 
@@ -23,14 +23,10 @@ ProbeOutcome ProbeOutcome::member_away(const std::string& member, milliseconds a
           Kind::kMemberAway};
 }
 
-ProbeOutcome::Kind infer_outcome_kind(std::string_view output, bool is_unreachable) {
-  if (output.starts_with(kNotAllowedPrefix)) return ProbeOutcome::Kind::kNotAllowed;
-  if (output.starts_with(kMemberAwayPrefix)) return ProbeOutcome::Kind::kMemberAway;
-  return is_unreachable ? ProbeOutcome::Kind::kUnreachable : ProbeOutcome::Kind::kCompleted;
-}
-
 ProbeOutcome::Kind infer_outcome_kind(const catalog::Check& stored) {
-  return infer_outcome_kind(stored.output, stored.unreachable_at.has_value());
+  if (stored.output.starts_with(kNotAllowedPrefix)) return ProbeOutcome::Kind::kNotAllowed;
+  if (stored.output.starts_with(kMemberAwayPrefix)) return ProbeOutcome::Kind::kMemberAway;
+  return stored.unreachable_at ? ProbeOutcome::Kind::kUnreachable : ProbeOutcome::Kind::kCompleted;
 }
 
 }  // namespace holdfast::rpc

@@ -28,9 +28,7 @@ struct ProbeOutcome {
   friend bool operator==(const ProbeOutcome&, const ProbeOutcome&) = default;
 };
 
-/// Recovers the kind from the two formats that have no field for it: the catalog's stored checks, and the
-/// responses of 0.4.0.
-ProbeOutcome::Kind infer_outcome_kind(std::string_view output, bool is_unreachable);
+/// Recovers the kind of a check in the catalog, which has no field for the kind.
 ProbeOutcome::Kind infer_outcome_kind(const catalog::Check& stored);
 
 }  // namespace holdfast::rpc

@@ -57,7 +57,7 @@ void set_changed_revision(node::Node& node, const Request& request, Answer& answ
   visit_method(request, [&]<typename Read>(const Read& read) {
     if constexpr (BlockingRead<Read>) {
       auto& result = std::get<ResponseOf<Read>>(answer);
-      // A forwarded result can be newer than this member's state, and an older leader reports no change.
+      // A forwarded result can be newer than this member's state.
       if (!result.changed && result.revision > node.machine().revision()) result.changed = result.revision;
       // This member's estimate always counts, because the next wait is compared with it.
       result.changed = std::max(result.changed, std::min(last_change_of(node, read), result.revision));

@@ -1,12 +1,8 @@
 #include "rpc/stages/identity.h"
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/seeded_bug.h"
-#include "node/leader/user_setup.h"
-#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -65,7 +61,7 @@ void IdentityStage::before_retry(bool may_be_queued) {
 
 std::optional<state::Author> IdentityStage::author(const state::Machine& machine,
                                                    const CallOptions& options) const {
-  if (!options.caller || machine.feature_level() < state::level::kUsers) return std::nullopt;
+  if (!options.caller) return std::nullopt;
   state::Author result{user_};
   if (const ClientRecord* const client = options.caller->charged.client.get())
     result.granted = client->account->held.leases;
@@ -85,31 +81,18 @@ Result<void> IdentityStage::reauthorize(Gate& gate, const CallOptions& options, 
   return authorize(gate, options, request);
 }
 
-/// The missing entries can add the caller's user, revoke its token, or enable the feature level from which
-/// commands name their author. With that level and no users, an anonymous caller may proceed, because its
-/// command is authorized when it is applied. A membership change is not a command, but Raft requires all
-/// earlier entries to be committed first. Applying the committed entries therefore covers that case.
+/// The missing entries can add the caller's user or revoke its token. Without users, an anonymous caller may
+/// proceed, because its command is authorized when it is applied. A membership change is not a command, but
+/// Raft requires all earlier entries to be committed first. Applying the committed entries therefore covers
+/// that case.
 Result<void> check_leader_can_authorize(const node::Node& node, const CallOptions& options) {
   if (!options.caller || node.is_serving_leader() || HOLDFAST_SEEDED_BUG(new_leader_judges_by_stale_rights))
     return {};
   const Caller& caller = *options.caller;
   const state::Machine& machine = node.machine();
   const bool is_anonymous = caller.token_hash.empty() && caller.user.empty() && caller.names.empty();
-  if (is_anonymous && machine.auth().revision() == 0 && machine.feature_level() >= state::level::kUsers &&
-      machine.applied() >= node.status().commit)
-    return {};
+  if (is_anonymous && machine.auth().revision() == 0 && machine.applied() >= node.status().commit) return {};
   return fail(Errc::kUnavailable, "the new leader is catching up with its log; try again");
-}
-
-Result<void> check_users_are_ready(const node::Node& node, const CallOptions& options,
-                                   const Request& request) {
-  // The conditions are too expensive to evaluate for every request.
-  if (!options.caller || !node::precedes_user_setup(node.machine())) return {};
-  const std::vector<node::Condition> conditions = node.conditions();
-  const auto waiting = std::ranges::find(conditions, node::kAwaitsUsers, &node::Condition::name);
-  if (waiting == conditions.end()) return {};
-  if (password_user(request) == nullptr && uses_of(request).empty()) return {};
-  return fail(Errc::kUnavailable, "this member " + waiting->reason);
 }
 
 bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Route& route) {

@@ -48,10 +48,6 @@ class IdentityStage {
 /// Errors: kUnavailable while a new leader may not have applied the entries that concern the caller.
 Result<void> check_leader_can_authorize(const node::Node& node, const CallOptions& options);
 
-/// Errors: kUnavailable while the member awaits its initial users, unless the request needs no credentials.
-Result<void> check_users_are_ready(const node::Node& node, const CallOptions& options,
-                                   const Request& request);
-
 /// False if a denial stands even when this member cannot reach a quorum to confirm that it is up to date.
 bool denial_needs_quorum(const state::Machine& machine, const Caller& caller, const Route& route);
 

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "node/earliest.h"
-#include "state/feature_level.h"
 
 namespace holdfast::rpc {
 
@@ -136,10 +135,9 @@ void RenewalMerger::Batch::distribute(const ForwardResult& merged) {
 
 RenewalMerger::~RenewalMerger() = default;
 
-bool RenewalMerger::can_merge(const Request& request, const state::Machine& machine) {
+bool RenewalMerger::can_merge(const Request& request) {
   const auto* const renewal = std::get_if<KeepAlive>(&request);
-  return renewal != nullptr && !renewal->leases.empty() && renewal->leases.size() <= kMaxSmallRenewalLeases &&
-         machine.feature_level() >= state::level::kMergedRenewals;
+  return renewal != nullptr && !renewal->leases.empty() && renewal->leases.size() <= kMaxSmallRenewalLeases;
 }
 
 std::unique_ptr<OtherMembers::Waiting> RenewalMerger::call(const Target& to, const Request& request,

@@ -52,7 +52,7 @@ class RenewalMerger final : public OtherMembers {
   RenewalMerger(Loop& loop, OtherMembers& others) : loop_(loop), others_(others) {}
   ~RenewalMerger() override;
 
-  static bool can_merge(const Request& request, const state::Machine& machine);
+  static bool can_merge(const Request& request);
   /// Requires: can_merge(request). `request` must outlive the result.
   std::unique_ptr<Waiting> call(const Target& to, const Request& request, const CallOptions& options,
                                 std::optional<Duration> within, Callback<void(ForwardResult)> done) override;

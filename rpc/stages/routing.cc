@@ -1,5 +1,6 @@
 #include "rpc/stages/routing.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -47,7 +48,8 @@ Error lost_response_error(IfLost rule, const std::string& reason) {
 /// Errors: kNotEnabled, or kUnavailable for a read that this member can serve after catching up.
 Result<void> check_leader_level(const state::Machine& machine, MemberId leader, const Route& route,
                                 std::uint16_t required) {
-  if (required <= std::max(machine.feature_level(), machine.level_of(leader))) return {};
+  if (required <= std::max({kOldestServedLevel, machine.feature_level(), machine.level_of(leader)}))
+    return {};
   if (route.answered_by == AnsweredBy::kAnyMember) {
     return fail(Errc::kUnavailable,
                 "this member is behind, and the leader's version does not support this read; try again");

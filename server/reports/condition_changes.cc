@@ -17,9 +17,9 @@ constexpr int kQuietTimeFactor = 4;
 constexpr Duration kFlapMemory = std::chrono::hours(1);
 
 // Every start or election causes these conditions for a moment.
-constexpr std::array<std::string_view, 7> kRoutineConditions = {
-    "no_cluster",       "not_a_member", "waits_for_founders", "no_leader",
-    node::kAwaitsUsers, "behind",       "not_voting"};
+constexpr std::array<std::string_view, 8> kRoutineConditions = {
+    "no_cluster",     "not_a_member", "waits_for_founders", "no_leader", node::kAwaitsUsers,
+    node::kMigrating, "behind",       "not_voting"};
 constexpr Duration kRoutineTime = std::chrono::seconds(3);
 constexpr std::size_t kMaxReportedReasons = 5;
 

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "base/version.h"
+#include "node/migration/migration.h"
 #include "rpc/methods/member_status.h"
 
 namespace holdfast::server {
@@ -107,7 +108,7 @@ void MemberReporter::add(state::RecordMember record, Instant time) {
 void MemberReporter::send() {
   const Instant now = context_.loop.now();
   if (waiting_.empty() || now < next_attempt_ || context_.node.freshness().leaderless ||
-      context_.node.machine().feature_level() < state::level::kMemberReports)
+      node::needs_migration(context_.node.machine()))
     return;
   state::RecordMember record = waiting_.front().record;
   if (const Duration delay = now - waiting_.front().time; delay >= kNotableDelay)

@@ -1,6 +1,6 @@
 #include "server/start/user_options.h"
 
-#include "node/leader/user_setup.h"
+#include "node/migration/user_setup.h"
 #include "server/secrets.h"
 
 namespace holdfast::server {
@@ -20,10 +20,12 @@ Result<std::optional<node::InitialUsers>> initial_users(const Options& options, 
   return node::InitialUsers{*root, users.operator_name, *other, users.restores_passwords};
 }
 
-bool warn_if_awaiting_users(const node::Node& node, LogSink& logging) {
+bool warn_if_not_serving(const node::Node& node, LogSink& logging) {
   for (const node::Condition& condition : node.conditions()) {
-    if (condition.name != node::kAwaitsUsers) continue;
-    logging.write(LogLevel::kWarn, "awaits_users", {{"reason", "this member " + condition.reason}});
+    const bool awaits_users = condition.name == node::kAwaitsUsers;
+    if (!awaits_users && condition.name != node::kMigrating) continue;
+    logging.write(LogLevel::kWarn, awaits_users ? "awaits_users" : "migrating",
+                  {{"reason", "this member " + condition.reason}});
     return true;
   }
   return false;

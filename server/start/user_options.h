@@ -16,8 +16,8 @@ namespace holdfast::server {
 Result<std::optional<node::InitialUsers>> initial_users(const Options& options, const Disk& disk,
                                                         const state::Machine& machine);
 
-/// Returns: whether the member has the condition node::kAwaitsUsers.
-bool warn_if_awaiting_users(const node::Node& node, LogSink& logging);
+/// Returns: whether the member has the condition node::kAwaitsUsers or node::kMigrating.
+bool warn_if_not_serving(const node::Node& node, LogSink& logging);
 
 /// Warns if the options name initial users, but the cluster does not enforce authentication.
 void warn_of_disabled_authentication(const Options& options, const state::Machine& machine, LogSink& logging);

@@ -160,13 +160,6 @@ class Failures(Claims):
         self.catch_up()
         self.assertEqual(outcomes(self.watch_claims()[1]), {"lock": token + 1})
 
-    def test_enqueue_has_no_effect_below_its_feature_level(self):
-        cluster = self.enterContext(Cluster(options=(*FIXED_LEADER, "--hold-feature-level")))
-        for member in cluster.names:
-            self.endpoint = cluster.endpoint(member)
-            self.assertEqual(self.error("lock", self.lease()), "not_enabled")
-        self.assertEqual(self.post("locks/show")["locks"], [])
-
 
 class Permissions(Claims):
     authorization = None

@@ -94,27 +94,29 @@ class NewCluster(UsersCase):
 
     @background.case
     def test_a_member_without_the_users_serves_only_its_health(self) -> None:
-        cluster = secured(members=1)
+        cluster = secured(members=2)
         self.addCleanup(cluster.close)
         dns_port = free_ports(1)[0]
-        cluster.options += ["--dns-listen", f"127.0.0.1:{dns_port}", "--hold-feature-level", "--audit-log", cluster.dir / "audit"]
+        cluster.options += ["--dns-listen", f"127.0.0.1:{dns_port}", "--audit-log", cluster.dir / "audit"]
         cluster.start("n1")
-        self.assertNotIn("event=ready", cluster.await_log("n1", "event=awaits_users"))
+        self.assertNotIn("event=ready", cluster.await_log("n1", "event=waiting_for_founders"))
         self.assertEqual(status_of(cluster, "n1", "GET", "/livez"), 200)
         self.assertEqual(status_of(cluster, "n1", "GET", "/readyz?exclude=linearizable_read&exclude=behind"), 503)
         for request in ANONYMOUS_REQUESTS[::2]:
             self.assertIn(status_of(cluster, "n1", *request), (500, 503), request)
         for words in (("get", "k", "--serializable"), ("put", "k", "v"), ("user", "add", "eve", "--no-password")):
             command = ClockedCommand(cluster, "--timeout", "1s", *words)
-            self.assertEqual((command.end(), "initial users" in command.errors()), (3, True), command.errors())
+            self.assertEqual(command.end(), 3, command.errors())
         with socket.socket(type=socket.SOCK_DGRAM) as dns:
             dns.settimeout(PATIENCE)
             dns.sendto(SERVICE_QUERY, ("127.0.0.1", dns_port))
             self.assertEqual(dns.recv(512)[3] & 15, SERVFAIL)
         audited = eventually((cluster.dir / "audit").read_text, "the rejected writes are audited")
         self.assertRegex(audited, r'^\{"time":"2\d{3}-')
-        cluster.options.remove("--hold-feature-level")
-        restart_all(cluster)
+        del cluster.options[-4:]
+        cluster.start("n2")
+        for name in cluster.names:
+            cluster.await_ready(name)
         self.assert_closed(cluster)
 
     def test_restarts_keep_a_changed_password_and_disabled_authentication(self) -> None:

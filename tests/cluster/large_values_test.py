@@ -3,10 +3,13 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import lzma
+import pathlib
 import random
 import re
 import signal
 import sqlite3
+import tempfile
 import unittest
 
 import bulk
@@ -16,6 +19,7 @@ from load import Load, stored
 from with_users import request
 
 PAGE = 4096
+OLD_BACKUP = pathlib.Path(__file__).resolve().parents[1] / "formats/0.5.0/large_values.backup.xz"
 
 
 def query(path, sql):
@@ -56,8 +60,10 @@ def damage_replaced_value(cluster):
 
 class LargeValues(unittest.TestCase):
     def test_values_of_an_older_level_migrate_although_the_member_is_killed_halfway(self):
-        values = {f"key/{number:05}": random.randbytes(500).hex() for number in range(12_000)}
-        with Cluster(members=1, options=("--hold-feature-level", "--checkpoint-interval", "1h")) as cluster:
+        values = {f"key/{number:05}": f"{number:05}" * 200 for number in range(12_000)}
+        old = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "backup"
+        old.write_bytes(lzma.decompress(OLD_BACKUP.read_bytes()))
+        with Cluster(members=1, options=("--restore", old, "--checkpoint-interval", "1h")) as cluster:
             database = cluster.dir / "n1" / "state.db"
 
             def check_backup():
@@ -66,13 +72,6 @@ class LargeValues(unittest.TestCase):
                 self.assertEqual(dict(query(backup, "select key, cast(value as text) from config")), values)
                 return backup.stat().st_size
 
-            bulk.post_all(cluster.endpoint("n1"), "config/put", ({"put": {"key": key, "value": value}} for key, value in values.items()))
-            cluster.kill("n1", signal.SIGTERM)
-            self.assertEqual(query(database, "pragma user_version"), [(2,)])
-
-            cluster.options.remove("--hold-feature-level")
-            restart(cluster)
-            cluster.await_log("n1", AT_NEWEST_LEVEL)
             checkpoint(cluster)
             cluster.kill("n1")
             [(migrated,)] = query(database, "select count(*) from large_values")

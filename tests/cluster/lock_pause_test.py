@@ -32,17 +32,15 @@ class LockPause(unittest.TestCase):
             self.assertRegex(eventually(lambda: pause_warning(cluster), "status shows the pause"), r"for another (1m|\d+s)")
             self.assertEqual(cluster.ok("locks", "job")["locks"][0]["holders"], [])
 
-    def test_a_waiter_gets_its_lock_after_the_pause_at_any_feature_level(self) -> None:
-        with Cluster(members=1, options=["--hold-feature-level"]) as source:
+    def test_a_waiter_gets_its_lock_after_the_pause(self) -> None:
+        with Cluster(members=1) as source:
             restore = ["--restore", save_after_lock(source, "10s"), "--restore-lock-pause", "1500ms"]
-            for hold, paused in (([], "no locks are granted"), (["--hold-feature-level"], "no requests are served")):
-                began = time.monotonic()
-                with self.subTest(hold=hold), Cluster(members=1, options=restore + hold) as cluster:
-                    cluster.spawn("lock", "job", "--", "true").json()
-                    self.assertGreaterEqual(time.monotonic() - began, 1.5)
-                    cluster.await_log("n1", paused)
-                    self.assertEqual(pause_warning(cluster), "")
-                    self.assertEqual(cluster.ok("status")["members"][0]["feature_level"] < 13, bool(hold))
+            began = time.monotonic()
+            with Cluster(members=1, options=restore) as cluster:
+                cluster.spawn("lock", "job", "--", "true").json()
+                self.assertGreaterEqual(time.monotonic() - began, 1.5)
+                cluster.await_log("n1", "no locks are granted")
+                self.assertEqual(pause_warning(cluster), "")
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import unittest
 
 import background
 from changing import Changing
-from cluster import AT_NEWEST_LEVEL, FIXED_LEADER, PATIENCE, Cluster, eventually, free_ports
+from cluster import FIXED_LEADER, PATIENCE, Cluster, eventually, free_ports
 
 load_tests = background.load_tests
 
@@ -334,11 +334,8 @@ class Addresses(unittest.TestCase):
         outside = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(free_ports(3), 1)}
         with Operated(own={name: ["--advertise", address] for name, address in outside.items()}, options=FIXED_LEADER) as cluster:
             for name in cluster.names:
-                eventually(lambda: AT_NEWEST_LEVEL in cluster.log(name), "all take each other's calls")
-            for name in cluster.names:
                 done = cluster.run("put", name, "v", endpoints=cluster.endpoint(name), options=("--timeout", "5s"))
                 self.assertEqual(done.status, 0, done)
-            self.assertNotIn("event=leader_unreachable", "".join(cluster.log(name) for name in cluster.names))
 
 
 if __name__ == "__main__":

@@ -58,7 +58,7 @@ class WithUsers(Changing):
 
     def add_user(self, user, *rights):
         """With a role of the same name. `rights`: each as the words of `role grant`."""
-        eventually(lambda: self.run("role", "add", user).status != 1, "the cluster's feature level has users")
+        self.ok("role", "add", user)
         self.ok("user", "add", user, "--password-file", self.password_file(user))
         for right in rights:
             self.ok("role", "grant", user, *right.split())

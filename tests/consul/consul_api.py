@@ -157,9 +157,8 @@ class ConsulCluster(WithUsers):
     def __enter__(self):
         super().__enter__()
         try:
-            if "--hold-feature-level" not in self.options:
-                for name in self.names:
-                    self.await_writable(name)
+            for name in self.names:
+                self.await_writable(name)
         except BaseException:
             self.show_logs()
             self.close()

@@ -271,17 +271,5 @@ class Durability(unittest.TestCase):
                 self.assertEqual(found["health/service/web"], expected["health/service/web"])
 
 
-class HeldFeatureLevel(unittest.TestCase):
-    def test_writes_fail_with_the_reason_and_reads_work(self):
-        with ConsulCluster(1, options=("--hold-feature-level",)) as cluster:
-            cluster.ok("put", "key", "native")
-            api = cluster.api()
-            for path, body in (("kv/key?flags=1", "1"), ("session/create", {}), ("agent/service/register", {"Name": "web"})):
-                response = api.put(path, body)
-                self.assertEqual(response.status, 500, response)
-                self.assertIn("feature level", response.text)
-            self.assertEqual(api.value("key"), "native")
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -28,13 +28,8 @@ class Formats(checks.StoredDataTest):
         self.check_archives(self.check_archive, "joined.tar.xz", "killed.tar.xz", "stopped.tar.xz")
 
     def check_archive(self, archive):
-        with SingleNode(archive, "--hold-feature-level") as cluster:
+        with SingleNode(archive) as cluster:
             data, level = cluster.data("n1"), cluster.expected["feature_level"]
-            self.check_changes(cluster)
-            self.check_stored(cluster)
-            self.assertEqual(stored.meta(data)["feature_level"], level)
-
-            cluster.restart(signal.SIGTERM)
             eventually(cluster.has_risen, "the feature level rises")
             self.check_changes(cluster)
             self.check_stored(cluster)

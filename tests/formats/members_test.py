@@ -7,13 +7,14 @@ import unittest
 import checks
 import small_disk
 import stored
-from cluster import eventually
+from cluster import PATIENCE, eventually
 from faults import Faulty
 from opened import Opened
 
 ARCHIVE = "members.tar.xz"
 ELECTIONS = ("--election-timeout", "200ms", "--heartbeat-interval", "50ms")
 DISK_MEBIBYTES = 64
+OLDEST_SERVED_LEVEL = 14
 
 
 class Members(Opened, Faulty):
@@ -96,6 +97,32 @@ class KilledMembers(checks.StoredDataTest):
                     self.check_changes(cluster)
                     cluster.ok("member", "remove", lost)
                     self.check_members(cluster)
+        self.check_archives(check, ARCHIVE)
+
+    def test_without_a_quorum_a_member_serves_only_its_status_and_a_backup(self):
+        def check(archive):
+            with Unstarted(archive) as cluster:
+                if cluster.expected["feature_level"] >= OLDEST_SERVED_LEVEL:
+                    return
+                cluster.start("n1")
+                alone = {"endpoints": cluster.endpoint("n1"), "options": ("--timeout", "1s")}
+                eventually(lambda: "migrating" in cluster.run("status", **alone).out.decode(), "status names the migration")
+                refused = cluster.run("get", "", "--prefix", "--serializable", **alone)
+                self.assertEqual((refused.status, "stop all members" in refused.err.decode()), (3, True), refused)
+                cluster.ok("snapshot", "save", "--serializable", cluster.dir / "rescued", endpoints=cluster.endpoint("n1"))
+                self.assertEqual(cluster.ok("snapshot", "status", cluster.dir / "rescued")["feature_level"],
+                                 cluster.expected["feature_level"])
+        self.check_archives(check, ARCHIVE)
+
+    def test_the_level_of_older_data_cannot_be_held(self):
+        def check(archive):
+            with Unstarted(archive) as cluster:
+                if cluster.expected["feature_level"] >= OLDEST_SERVED_LEVEL:
+                    return
+                cluster.options = ("--hold-feature-level",)
+                cluster.start("n1")
+                self.assertNotEqual(cluster.servers["n1"].wait(PATIENCE), 0)
+                self.assertIn(f"cannot keep this data at feature level {cluster.expected['feature_level']}", cluster.log("n1"))
         self.check_archives(check, ARCHIVE)
 
     def test_the_members_can_crash_at_every_sync(self):

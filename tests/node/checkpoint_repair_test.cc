@@ -63,7 +63,7 @@ struct DamagedFollower : OneNode {
       : node(with_handler(lacks_state), ports(), with_leader(), std::make_unique<state::Machine>()) {
     node.start();
     node.peer_connected(kLeader, "n2:2379", {"data-2"});
-    append(state::RaiseFeatureLevel{state::level::kRepair});
+    append(state::RaiseFeatureLevel{kOldestServedLevel});
     checkpoints.damaged = true;
   }
   void send(raft::Body body) {
@@ -222,13 +222,6 @@ TEST_CASE(
   CHECK(member.checkpoints.commits.empty());
   for (const raft::Message& message : member.transport.sent)
     CHECK_FALSE(std::holds_alternative<raft::RequestVote>(message.body));
-}
-
-TEST_CASE("a member that could not load its checkpoint asks no leader of an older version") {
-  DamagedFollower member(true);
-  member.node.peer_connected(DamagedFollower::kLeader, "n2:2379", {"data-2"}, state::level::kRepair - 1);
-  member.transport.sent.clear();
-  CHECK(member.answer(seconds(5), std::nullopt) == 0);
 }
 
 }  // namespace

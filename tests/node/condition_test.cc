@@ -41,7 +41,11 @@ const std::vector<Case> kCases = {
     {"one that lacks the initial users",
      [](Facts& facts) { facts.awaits_users = true; },
      {"awaits_users"},
-     "--hold-feature-level"},
+     "start all initial members"},
+    {"one whose data is of an older release",
+     [](Facts& facts) { facts.old_level = 9; },
+     {"migrating"},
+     "stop all members"},
     {"one whose data directory was put back to an older copy",
      [](Facts& facts) { facts.rolled_back = true; },
      {"older_copy"},
@@ -65,9 +69,7 @@ const std::vector<Case> kCases = {
      {},
      ""},
     {"one that does not catch up",
-     [](Facts& facts) {
-       facts.freshness = {seconds(9), true, true, {}};
-     },
+     [](Facts& facts) { facts.freshness = {seconds(9), true, true, {}}; },
      {"behind"},
      "current 9 s ago"},
     {"one that has just started",
@@ -101,9 +103,7 @@ const std::vector<Case> kCases = {
      {"files_lost"},
      "has no files"},
     {"a checkpoint that does not fit",
-     [](Facts& facts) {
-       facts.space = {raft::DiskSpace::kLow, 100 << 20, 64 << 20};
-     },
+     [](Facts& facts) { facts.space = {raft::DiskSpace::kLow, 100 << 20, 64 << 20}; },
      {"short_of_space"},
      "until its data disk has 80 MiB free and its next checkpoint fits"},
     {"a disk without a reserve",

@@ -48,7 +48,7 @@ struct Office {
   /// Of a cluster of one, in which nothing else is due.
   void register_with_ttl(const std::string& id, milliseconds ttl) {
     membership.voters = {member(1)};
-    reach(1, level::kHealth);
+    reach(1, kOldestServedLevel);
     decide();
     state::RegisterInstance wish{"web", {}, {}, true};
     wish.instance.id = id;
@@ -102,33 +102,6 @@ TEST_CASE_METHOD(Office, "a member of the version before keeps the level down un
   CHECK(machine.feature_level() == level::kBoundedDeletes);
 }
 
-TEST_CASE_METHOD(Office, "a new cluster's first write waits for the level only while that may rise") {
-  using Rise = LeaderDuties::FirstRise;
-  reach(1, level::kSecondRelease);
-  reach(2, level::kSecondRelease);
-  CHECK(duties.first_rise() == Rise::kUncertain);
-  reach(3, level::kSecondRelease);
-  CHECK(duties.first_rise() == Rise::kSoon);
-  SECTION("a founder that is lost again has said enough") {
-    duties.member_lost(MemberId(3));
-    CHECK(duties.first_rise() == Rise::kSoon);
-    decide();
-    CHECK(duties.first_rise() == Rise::kOver);
-    CHECK(machine.revision() == Revision(1));
-    CHECK(machine.level_of(MemberId(3)) == level::kSecondRelease);
-  }
-  SECTION("with a member of the first release it rises less far, and no revision is set") {
-    reach(3, level::kFirstRelease);
-    decide();
-    CHECK(duties.first_rise() == Rise::kOver);
-    CHECK(machine.revision() == Revision(0));
-  }
-  SECTION("a member that supports nothing more is waited for by nobody") {
-    reach(3, level::kFirst);
-    CHECK(duties.first_rise() == Rise::kOver);
-  }
-}
-
 TEST_CASE_METHOD(Office, "a learner counts, and a member that was removed does not") {
   membership.voters = {member(1), member(2)};
   membership.learners = {member(3)};
@@ -175,12 +148,9 @@ TEST_CASE_METHOD(Office, "states are compared when there is news, and not more o
     }
     return comparisons;
   };
-  for (std::uint64_t id : {1, 2, 3}) reach(id, level::kFollowersRead);
+  machine.apply(Index(2), state::encode({{}, {}, RaiseFeatureLevel{kOldestServedLevel}}).value());
+  for (std::uint64_t id : {1, 2, 3}) reach(id, kOldestServedLevel);
   decide();
-  CHECK(duties.due() == kNever);  // not every member could tell its digest
-  for (std::uint64_t id : {1, 2, 3}) reach(id, level::kSecondRelease);
-  decide();
-  CHECK(machine.feature_level() == level::kSecondRelease);
   CHECK(duties.due() == kNever);
   machine.skip(machine.applied().next());
   CHECK(count() == 0);
@@ -189,7 +159,7 @@ TEST_CASE_METHOD(Office, "states are compared when there is news, and not more o
   CHECK(count() == 1);
   now += LeaderDuties::kBetweenComparisons;
   CHECK(count() == 1);
-  reach(3, level::kSecondRelease);  // it was away, and may have come back with another state
+  reach(3, kOldestServedLevel);  // it was away, and may have come back with another state
   CHECK(count() == 2);
 }
 

@@ -1,4 +1,4 @@
-#include "node/leader/lock_pause.h"
+#include "node/migration/lock_pause.h"
 
 #include "node/watch/claim_watchers.h"
 #include "tests/catch.h"
@@ -29,7 +29,7 @@ struct PausedCluster : state::ClusterOfOne {
   /// Returns: the pause that the leader has chosen.
   milliseconds restore() {
     load_backup();
-    const milliseconds chosen = pause.decide({}, true).value();
+    const milliseconds chosen = decide_lock_pause(options, machine, logging);
     REQUIRE(apply(state::BeginRestored{0, chosen}).reply);
     return chosen;
   }
@@ -48,7 +48,6 @@ struct PausedCluster : state::ClusterOfOne {
 
   Options options = OneNode::options();
   NullLogSink logging;
-  LockPause pause{options, machine, logging};
   state::CheckpointDisk disk;
 };
 
@@ -73,9 +72,9 @@ TEST_CASE_METHOD(PausedCluster, "the lock pause is the longest recent TTL plus l
   }
   SECTION("a snapshot of etcd") {
     load_backup(state::kEtcdSnapshotTime);
-    CHECK(pause.decide({}, false) == milliseconds(0));
+    CHECK(decide_lock_pause(options, machine, logging) == milliseconds(0));
     options.max_lock_pause = options.min_lock_pause;
-    CHECK(pause.decide({}, true) == seconds(10));
+    CHECK(decide_lock_pause(options, machine, logging) == seconds(10));
   }
 }
 
@@ -87,22 +86,6 @@ TEST_CASE("an older backup is paused for its live claims by its first command") 
   CHECK(cluster.restore() == seconds(27));
   CHECK(cluster.machine.feature_level() == state::level::kLockPause);
   CHECK(code_of(cluster.acquire("free", cluster.grant(), false)) == Errc::kUnavailable);
-}
-
-TEST_CASE("a leader that cannot replicate the lock pause delays its service") {
-  PausedCluster cluster(state::level::kLeaseOrder);
-  cluster.load_backup();
-  const Instant start;
-  CHECK_FALSE(cluster.pause.decide(start, false));
-  CHECK_FALSE(cluster.pause.decide(start + seconds(9), false));
-  CHECK(cluster.pause.due() == start + seconds(10));
-  SECTION("until the pause is over") {
-    CHECK(cluster.pause.decide(start + seconds(10), false) == seconds(0));
-  }
-  SECTION("until all members support it") {
-    CHECK(cluster.pause.decide(start + seconds(9), true) == seconds(10));
-  }
-  CHECK_FALSE(cluster.pause.delays_service());
 }
 
 TEST_CASE_METHOD(PausedCluster, "a backup from a lock pause keeps the rest, unless the pause is disabled") {

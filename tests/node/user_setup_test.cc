@@ -1,4 +1,4 @@
-#include "node/leader/user_setup.h"
+#include "node/migration/user_setup.h"
 
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
@@ -147,6 +147,10 @@ TEST_CASE("a restored backup without users gets the initial users") {
   check_every_interruption(backup_with({}), GENERATE(kFromFiles, kRestoringPasswords), kInitial);
 }
 
+TEST_CASE("a backup of an older release gets the initial users, wherever its migration is interrupted") {
+  check_every_interruption({state::level::kHealth, {}, true}, kFromFiles, kInitial);
+}
+
 TEST_CASE("a restored backup with users keeps its users, its passwords and its mode") {
   Commands commands = secured_by("root");
   check_every_interruption(backup_with(commands), kFromFiles, "on, root*=old");
@@ -190,12 +194,9 @@ TEST_CASE("an existing cluster without a checkpoint is not taken for a new clust
   CHECK(SetupLeader(origin, before.entries(), kFromFiles).first_served == "off");
 }
 
-TEST_CASE("a new cluster whose feature level is held serves no clients until it can have users") {
+TEST_CASE("a new cluster whose feature level is held gets its users") {
   Origin origin;
-  const SetupLeader held(origin, {}, kFromFiles, /*holds_level=*/true);
-  CHECK_FALSE(held.first_served);
-  CHECK(held.awaits_users());
-  CHECK(SetupLeader(origin, held.entries(), kFromFiles).first_served == kInitial);
+  CHECK(SetupLeader(origin, {}, kFromFiles, /*holds_level=*/true).first_served == kInitial);
 }
 
 }  // namespace holdfast::node

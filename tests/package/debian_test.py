@@ -256,13 +256,12 @@ class EmptyRoot(unittest.TestCase):
         self.sh("kill $(pgrep -x holdfast)")
 
     def upgrade_over(self, archive):
-        """The member runs at its release's feature level until the package's upgrade restarts it."""
+        """The package's upgrade restarts the member, and keeps its options file."""
         with tarfile.open(archive) as files:
             files.extractall(self.root / "released")
         self.sh("""systemctl stop holdfastd; rm -r /var/lib/holdfast; mv /released/data /var/lib/holdfast; chown -R holdfast: /var/lib/holdfast
-                   sed -i /^hold-feature-level/d /etc/holdfast.toml; echo 'hold-feature-level = true' >>/etc/holdfast.toml
-                   systemctl start holdfastd
-                   sed -i 's/^hold-feature-level.*/hold-feature-level = false/' /etc/holdfast.toml; before=$(pgrep -x holdfastd)
+                   sed -i /^hold-feature-level/d /etc/holdfast.toml; echo 'hold-feature-level = false' >>/etc/holdfast.toml
+                   systemctl start holdfastd; before=$(pgrep -x holdfastd)
                    dpkg -i /packages/holdfast-server*.deb; test $(pgrep -x holdfastd) != $before; grep 'level = false' /etc/holdfast.toml""")
         changes = json.loads((self.root / "released/expected.json").read_text())["changes"]
         found = map(json.loads, self.sh(f"holdfast -o json watch '' --prefix --from-revision 1 | head -n {len(changes)}").splitlines())

@@ -2,7 +2,6 @@
 
 #include <optional>
 
-#include "state/feature_level.h"
 #include "tests/peer/cluster.h"
 #include "tests/peer/played_member.h"
 
@@ -10,12 +9,6 @@ namespace holdfast::peer::test {
 namespace {
 
 using Answered = node::MemberCalls::Answered;
-
-Identity caller(std::uint64_t number, std::uint16_t level = kCallsLevel) {
-  Identity self = identity(number);
-  self.feature_level = level;
-  return self;
-}
 
 /// What became of a call.
 struct Outcome {
@@ -36,8 +29,7 @@ struct Outcome {
 
 /// Two members that call each other. Member 2 answers "echo ..." at once, and keeps all else.
 struct Pair {
-  explicit Pair(std::uint16_t level_of_two = kCallsLevel)
-      : one(loop, caller(1)), two(loop, caller(2, level_of_two)) {
+  Pair() : one(loop, identity(1)), two(loop, identity(2)) {
     two.transport->calls().serve([this](MemberId from, const Blob& call, Answered answered) {
       CHECK(from == MemberId(1));
       if (call.view().starts_with("echo")) {
@@ -50,7 +42,7 @@ struct Pair {
     one.start({two.as_peer()});
     two.start({one.as_peer()});
     run_until(loop, [&] { return one.connected.size() == 1 && two.connected.size() == 1; });
-    if (level_of_two >= kCallsLevel) run_until(loop, [&] { return can_call(); });
+    run_until(loop, [&] { return can_call(); });
   }
   bool can_call() { return one.transport->calls().can_call(MemberId(2)); }
   std::uint64_t call(std::string text, Answered answered) {
@@ -69,10 +61,6 @@ struct Pair {
   Member one;
   Member two;
 };
-
-TEST_CASE("members take calls from the feature level of the second release on") {
-  CHECK(kCallsLevel == state::level::kSecondRelease);
-}
 
 TEST_CASE("a thousand calls arrive in order, and each gets its own answer") {
   Pair pair;
@@ -127,30 +115,6 @@ TEST_CASE("calls under way have an unknown outcome when the connection breaks, a
   for (auto& [call, answer] : pair.kept) answer(Blob("to nobody"));
   run_until(pair.loop, [&] { return pair.can_call(); });
   CHECK(pair.call_and_wait("echo")->view() == "echo");
-}
-
-TEST_CASE("a member of an older version is not called, and may call") {
-  Pair pair(state::level::kFirstRelease);
-  CHECK(!pair.can_call());
-  const auto refused = pair.call_and_wait("echo");
-  REQUIRE(!refused);
-  CHECK(refused.error().code == Errc::kUnavailable);
-  run_until(pair.loop, [&] { return pair.two.transport->calls().can_call(MemberId(1)); });
-}
-
-TEST_CASE("an older version gets one connection, and nothing on it that it does not know") {
-  net::EventLoop loop;
-  PlayedMember two(loop, state::level::kFirstRelease);
-  Member one(loop, caller(1));
-  one.start({two.as_peer()});
-  run_until(loop, [&] { return one.connected.size() == 1; });
-  Outcome outcome;
-  one.transport->calls().call(MemberId(2), Blob("call"), outcome.keep());
-  one.transport->send({MemberId(1), MemberId(2), Term(1), raft::TimeoutNow{}});
-  run_until(loop, [&] { return two.received.size() == 1 && outcome.answer; });
-  CHECK(outcome.error() == Errc::kUnavailable);
-  CHECK(two.logs.size() == 1);
-  CHECK(two.calls.empty());
 }
 
 TEST_CASE("calls that wait hold up no other, and are bounded in number") {
@@ -218,7 +182,7 @@ TEST_CASE("calls to a member that takes no bytes are bounded, and those never se
   net::EventLoop loop;
   PlayedMember two(loop);
   Member one;
-  one.self = caller(1);
+  one.self = identity(1);
   one.max_queue_bytes = limits::kMiB;
   one.timing.alive_interval = one.timing.stall_timeout =
       milliseconds(60'000);  // the test decides when it ends
@@ -264,7 +228,7 @@ TEST_CASE("a connection for calls on which nothing arrives any more is given up,
   net::EventLoop loop;
   PlayedMember two(loop);
   Member one;
-  one.self = caller(1);
+  one.self = identity(1);
   one.timing.alive_interval = milliseconds(10);
   one.open(loop);
   one.start({two.as_peer()});
@@ -276,7 +240,7 @@ TEST_CASE("a connection for calls on which nothing arrives any more is given up,
 TEST_CASE("answers that nobody asked for, or that come twice, are passed over; anything else ends it") {
   net::EventLoop loop;
   PlayedMember two(loop);
-  Member one(loop, caller(1));
+  Member one(loop, identity(1));
   one.start({two.as_peer()});
   node::MemberCalls& calls = one.transport->calls();
   run_until(loop, [&] { return calls.can_call(MemberId(2)); });

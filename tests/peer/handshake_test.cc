@@ -40,6 +40,20 @@ TEST_CASE("a member says whether it is new, and what it has on record of the oth
   CHECK(hello_of(self, MemberId(2)).founding == raft::Founding::kFounded);
 }
 
+TEST_CASE("a member of an older release is refused on both sides, with the upgrade procedure") {
+  const Peer record{MemberId(2), "n2", kAnyPort};
+  Hello hello = hello_with({4});
+  CHECK_FALSE(refuse(hello, identity(1), {record}));
+  CHECK_FALSE(mistaken(hello, identity(1), record));
+  hello.feature_level = kOldestServedLevel - 1;
+  const auto refusal = refuse(hello, identity(1), {record});
+  REQUIRE(refusal);
+  CHECK(refusal->reason == RefusalReason::kOtherVersion);
+  CHECK(refusal->explanation.contains("stop all members"));
+  CHECK(mistaken(hello, identity(1), record) == refusal->explanation);
+  CHECK_FALSE(is_for(hello, identity(1)));
+}
+
 TEST_CASE("founders that were given different states refuse each other") {
   Identity one = identity(1);
   Identity two = identity(2);
@@ -226,7 +240,7 @@ TEST_CASE("a member with a pattern dials a recorded address only until its clust
   CHECK(addresses.locate(peer).elsewhere == std::vector{recorded});
 }
 
-TEST_CASE("consensus hears an address only from who tells its starts, and a record only of its own data") {
+TEST_CASE("consensus hears an address, and a record only of its own data") {
   Identity self = identity(1);
   self.membership_index = Index(5);
   Hello hello = hello_with({4});
@@ -242,8 +256,6 @@ TEST_CASE("consensus hears an address only from who tells its starts, and a reco
   CHECK(info.settled_membership == Index(4));
   hello.recorded_data_id = "data-of-a-disk-before";
   CHECK_FALSE(info_of(hello, self).recorded_run);
-  hello.runs.clear();
-  CHECK(info_of(hello, self).peer_address.empty());
 }
 
 }  // namespace

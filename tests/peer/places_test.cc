@@ -4,7 +4,6 @@
 namespace holdfast::peer::test {
 namespace {
 
-/// Has told its starts once, so that the address that it says counts.
 Member member_at(std::uint64_t number, const Endpoint& endpoint) {
   Member member;
   member.self = identity(number);

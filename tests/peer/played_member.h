@@ -17,7 +17,7 @@ namespace holdfast::peer::test {
 /// What comes on connections for calls, and what is said there, is the test's business.
 class PlayedMember {
  public:
-  explicit PlayedMember(net::EventLoop& loop, std::uint16_t level = kCallsLevel) : level_(level) {
+  explicit PlayedMember(net::EventLoop& loop) {
     auto listener = net::Listener::open(loop, kAnyPort, {}, [this](net::Socket socket) {
       net::FramedStreamOptions options;
       options.max_frame_bytes = limits::kMaxPeerFrameBytes;
@@ -41,9 +41,7 @@ class PlayedMember {
     REQUIRE(*frame);
     const auto decoded = decode(**frame);
     REQUIRE(decoded);
-    Identity self = identity(2);
-    self.feature_level = level_;
-    Hello answer = hello_of(self, MemberId(1));
+    Hello answer = hello_of(identity(2), MemberId(1));
     answer.for_calls = std::get<Hello>(*decoded).for_calls;
     REQUIRE(stream.send(encode(answer)));
     const auto greeted = std::find_if(greeting_.begin(), greeting_.end(),
@@ -62,7 +60,6 @@ class PlayedMember {
     if (!log.ended() && !log.failure()) log.when_readable([this, &log] { hear(log); });
   }
 
-  const std::uint16_t level_;
   std::vector<std::unique_ptr<net::FramedStream>> greeting_;
   std::unique_ptr<net::Listener> listener_;
 };

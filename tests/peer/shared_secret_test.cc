@@ -29,7 +29,6 @@ struct WithSecrets {
     one.secret = of_one;
     two.self = identity(2);
     two.secret = of_two;
-    one.self.feature_level = two.self.feature_level = kCallsLevel;
     one.open(loop);
     two.open(loop);
     one.start({two.as_peer()});

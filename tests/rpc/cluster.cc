@@ -46,13 +46,13 @@ void Member::kill() {
   for (auto& other : cluster.members) {
     if (other.get() == this || !other->alive) continue;
     other->node->peer_lost(id);
-    if (other->calls) other->calls->disconnect(id);
+    other->calls->disconnect(id);
   }
 }
 
 void Member::come_back() {
   alive = true;
-  if (calls) cluster.callable[id] = calls.get();
+  cluster.callable[id] = calls.get();
   const auto meet = [](Member& member, const Member& other) {
     member.node->peer_connected(other.id, other.endpoint, {"data-" + other.name, raft::Founding::kFounded});
   };
@@ -63,8 +63,7 @@ void Member::come_back() {
   }
 }
 
-Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limits,
-                 milliseconds election_timeout) {
+Cluster::Cluster(std::size_t count, const rpc::RequestLimits& limits, milliseconds election_timeout) {
   raft::Restored restored;
   for (std::size_t number = 1; number <= count; ++number) {
     members.push_back(std::make_unique<Member>(*this, number));
@@ -88,9 +87,7 @@ Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limit
         node::Ports{member->loop, member->log, member->checkpoint, member->snapshots, *member, logging},
         restored, std::make_unique<state::Machine>());
     member->loop.on_alarm([node = member->node.get()] { node->on_alarm(); });
-    if (calls == Calls::kBetweenMembers) {
-      member->calls = std::make_unique<MemoryCalls>(loop, callable, member->id);
-    }
+    member->calls = std::make_unique<MemoryCalls>(loop, callable, member->id);
     rpc::Identity identity{options.cluster, member->id, member->name, member->endpoint};
     rpc::DataDirectory data_directory{&member->backups, [] { return node::StorageUse{1, 2, 3, 4}; }};
     member->server = std::make_unique<rpc::ApiServer>(loop, *member->node, identity, logging, data_directory,
@@ -103,7 +100,7 @@ Cluster::Cluster(std::size_t count, Calls calls, const rpc::RequestLimits& limit
       member->node->peer_connected(other->id, other->endpoint, {"data-" + other->name, raft::Founding::kNew});
     }
   }
-  // A new cluster first records its members and then raises its feature level. Tests rely on both.
+  // Tests rely on the feature level and on the recorded members.
   for (auto& member : members) {
     REQUIRE(run_until([&] {
       const auto leader = member->node->leader();

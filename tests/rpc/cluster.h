@@ -66,7 +66,7 @@ class Member final : public node::Transport {
   MemoryCheckpoint checkpoint;
   NoSnapshots snapshots;
   FakeBackups backups;
-  std::unique_ptr<MemoryCalls> calls;  ///< null: members call each other as clients do
+  std::unique_ptr<MemoryCalls> calls;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<rpc::ApiServer> server;
   std::unique_ptr<net::Listener> listener;
@@ -76,12 +76,10 @@ class Member final : public node::Transport {
 /// Members in one thread, and clients that reach them over loopback.
 class Cluster {
  public:
-  enum class Calls { kBetweenMembers, kAsClients };
-
   /// A test that runs for seconds needs a longer `election_timeout`, or a stall of the process causes an
   /// election.
-  explicit Cluster(std::size_t members = 1, Calls calls = Calls::kBetweenMembers,
-                   const rpc::RequestLimits& limits = {}, milliseconds election_timeout = milliseconds(1000));
+  explicit Cluster(std::size_t members = 1, const rpc::RequestLimits& limits = {},
+                   milliseconds election_timeout = milliseconds(1000));
   ~Cluster() noexcept(false);
 
   /// A new connection to the member. It lives as long as the cluster.

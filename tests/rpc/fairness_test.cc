@@ -10,7 +10,7 @@ namespace holdfast::test {
 
 TEST_CASE("thousands that wait for a lock through a follower hold up nobody else there") {
   constexpr std::uint64_t kWaiting = kSanitized ? 300 : 3'000;
-  Cluster cluster(3, Cluster::Calls::kBetweenMembers, {}, milliseconds(5000));
+  Cluster cluster(3, {}, milliseconds(5000));
   auto through = cluster.connect(cluster.follower());
   auto leases = through.leasesRequest().send().getLeases();
   auto locks = through.locksRequest().send().getLocks();

@@ -35,13 +35,6 @@ TEST_CASE("a leader that does not know a call did nothing, whatever the call doe
   CHECK(answer.error().code == Errc::kNotEnabled);
 }
 
-TEST_CASE("members that take no calls from each other are called as by a client") {
-  Cluster cluster(3, Cluster::Calls::kAsClients);
-  auto config = cluster.connect(cluster.follower()).configRequest().send().getConfig();
-  const auto revision = put(cluster, config, "a", "1");
-  CHECK(put(cluster, config, "a", "2") == revision + 1);
-}
-
 TEST_CASE("what a member answers by itself alone is never passed on") {
   Cluster cluster(3);
   auto here = cluster.connect(cluster.follower()).hereRequest().send().getHoldfast();
@@ -96,9 +89,6 @@ TEST_CASE("a follower reads by itself what every acknowledged write left, and pa
   auto writer = cluster.connect(leader).configRequest().send().getConfig();
   auto reader = cluster.connect(cluster.follower()).configRequest().send().getConfig();
   put(cluster, writer, "a", "0");
-  REQUIRE(cluster.run_until([&] {  // they know that all of them can
-    return cluster.follower().node->machine().feature_level() >= state::level::kFollowersRead;
-  }));
   leader.listener.reset();  // nobody else gets there
   for (const char* value : {"1", "2", "3"}) {
     put(cluster, writer, "a", value);
@@ -106,23 +96,6 @@ TEST_CASE("a follower reads by itself what every acknowledged write left, and pa
     REQUIRE(error_of(results));
     CHECK(string_of(results.getOutcome().getOk().getEntries()[0].getValue()) == value);
   }
-}
-
-TEST_CASE("a follower that cannot reach the leader where clients do tells the caller, and the log once") {
-  Cluster cluster(3, Cluster::Calls::kAsClients, {}, milliseconds(5000));
-  Member& leader = cluster.leader();
-  auto config = cluster.connect(cluster.follower()).configRequest().send().getConfig();
-  leader.listener.reset();
-  for (int i = 0; i < 3; ++i) {
-    auto request = put_request(config, "a", "1");
-    request.initCall().setTimeoutMs(1000);
-    auto results = cluster.call(request);
-    const auto written = error_of(results);
-    REQUIRE_FALSE(written);
-    CHECK(written.error().code == Errc::kUnavailable);
-    CHECK_THAT(written.error().message, Catch::Contains(leader.name) && Catch::Contains(leader.endpoint));
-  }
-  CHECK(cluster.logging.count("leader_unreachable") == 1);
 }
 
 TEST_CASE("calls go on through a follower when the leader dies") {

@@ -237,12 +237,6 @@ TEST_CASE_METHOD(Gates, "a user changes their own password in every mode, which 
   CHECK(ask(leader(), "", LogIn{"ana", "new"}) == "ok");
 }
 
-TEST_CASE("a password change is rejected before any hash if a member is too old") {
-  Gates gates(state::level::kTokenRotation - 1);
-  CHECK(gates.ask(gates.leader(), "", ChangePassword{"ana", "pw", "new"}) == "not_enabled");
-  CHECK(gates.leader().secrets.verified == 0);
-}
-
 TEST_CASE_METHOD(Gates, "a certificate stands for its user, unless a token is shown") {
   change({{kAddNames, "ana", {"dns:shop"}}});
   const auto verdict = [&](const Caller& certified, const std::string& token = "") {
@@ -329,20 +323,6 @@ TEST_CASE_METHOD(Gates, "a member that lags catches up before a linearizable wat
   REQUIRE(list->verdict() == "ok");
   CHECK(std::get<ListedInstances>(*list->answer).services.size() == 1);
   CHECK(lagging.node.held().watches == 1);
-}
-
-TEST_CASE("an instance's details are not passed on to a leader that would ignore them") {
-  Gates gates(state::level::kLockModes);
-  GatedMember& leader = gates.leader();
-  const state::AnnounceMember older{leader.context.identity.member, "n", "h:1", state::level::kLockModes};
-  leader.node.propose(older, {}, seconds(1), [](const state::Reply& reply) { CHECK(reply); });
-  const std::string root = gates.log_in("root");
-  state::RegisterInstance wish{"web", instance_without_lease("web").instance};
-  wish.instance.lease = gates.lease_of(root);
-  CHECK(gates.ask(gates.follower(), root, wish) == "ok");
-  wish.instance.zone = "eu-1";
-  CHECK(gates.ask(gates.follower(), root, wish) == "not_enabled");
-  CHECK(gates.registrations_passed_on == 1);
 }
 
 }  // namespace holdfast::rpc

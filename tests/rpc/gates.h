@@ -64,8 +64,7 @@ struct GatedMember : node::OneNode {
 /// ana, whose password is "pw", may read and write the keys and locks that begin with a/.
 class Gates : private OtherMembers {
  public:
-  /// `level`: what each member hears that the others support.
-  explicit Gates(std::uint16_t level = state::kSupportedLevel) {
+  Gates() {
     raft::Restored restored;
     for (const std::uint64_t id : {1, 2, 3})
       restored.membership.voters.push_back(
@@ -75,7 +74,7 @@ class Gates : private OtherMembers {
     for (GatedMember& member : members_) {
       for (const raft::Member& other : restored.membership.voters) {
         if (other.id != member.context.identity.member)
-          member.node.peer_connected(other.id, "h:1", {"data-" + other.name, raft::Founding::kNew}, level);
+          member.node.peer_connected(other.id, "h:1", {"data-" + other.name, raft::Founding::kNew});
       }
     }
     pass(seconds(60));
@@ -182,7 +181,6 @@ class Gates : private OtherMembers {
 
   int renewals_passed_on = 0;
   int merged_renewals = 0;
-  int registrations_passed_on = 0;
   std::optional<ForwardResult::Fate> forwarding_fails;  ///< if set, no forwarded call reaches the leader
   std::optional<Duration> last_forwarding_limit;
 
@@ -221,7 +219,6 @@ class Gates : private OtherMembers {
                                 std::optional<Duration> limit, Callback<void(ForwardResult)> done) override {
     if (std::holds_alternative<KeepAlive>(request)) ++renewals_passed_on;
     if (std::holds_alternative<MergedKeepAlive>(request)) ++merged_renewals;
-    if (std::holds_alternative<state::RegisterInstance>(request)) ++registrations_passed_on;
     GatedMember& member = members_.at(to.id.value() - 1);
     auto passed = std::make_unique<Passed>(member.context);
     last_forwarding_limit = limit;

@@ -155,15 +155,5 @@ TEST_CASE_METHOD(JwtGates, "a flood of JWTs delays neither a password nor anothe
   library.finish_checks();
 }
 
-TEST_CASE("issuers and subjects need feature level 14") {
-  Gates gates(state::level::kIssuers - 1);
-  FakeJwts library;
-  gates.leader().context.gate.jwts().open(library, gates.leader().told);
-  const std::string root = gates.log_in("root");
-  CHECK(gates.ask(gates.leader(), root, LoadIssuer{"prod", "https://prod", "holdfast", "a"}) ==
-        "not_enabled");
-  CHECK(gates.ask(gates.leader(), root, ChangeAuth{{kAddNames, "ana", {"jwt:prod:web"}}}) == "not_enabled");
-}
-
 }  // namespace
 }  // namespace holdfast::rpc

@@ -285,21 +285,15 @@ TEST_CASE_METHOD(Contest, "a report waits at any member until what it shows has 
   CHECK(next != seen);
 }
 
-TEST_CASE("an exclusive claim with terms is sent in a mode that an older member refuses") {
-  const lock::Acquire plain{"a", LeaseId(1), lock::Mode::kExclusive,  "", true, {},
-                            1,   {},         {.around = {LeaseId(2)}}};
-  std::vector<lock::Acquire> wishes(4, plain);
-  wishes[1].also = {"b"};
-  wishes[2].terms.once = "run";
-  wishes[3].terms.delay = milliseconds(1);
-  for (const lock::Acquire& wish : wishes) {
-    capnp::MallocMessageBuilder message;
-    auto out = message.initRoot<schema::Locks::Acquire>();
-    write_lock_request(wish, out);
-    CHECK((out.getMode() == schema::Locks::Mode::EXCLUSIVE) == (&wish == &wishes.front()));
-    const auto read = read_lock_request<lock::Acquire>(out.asReader());
-    CHECK((read.mode == wish.mode && read.also == wish.also && read.terms == wish.terms));
-  }
+TEST_CASE("the modes with which the clients of 0.8.0 mark newer terms are understood") {
+  using Mode = schema::Locks::Mode;
+  capnp::MallocMessageBuilder message;
+  auto out = message.initRoot<schema::Locks::Acquire>();
+  out.setMode(Mode::EXCLUSIVE_ON_TERMS);
+  CHECK(read_lock_request<lock::Acquire>(out.asReader()).mode == lock::Mode::kExclusive);
+  out.setMode(Mode::WITH_MINIMUM_HOLD);
+  out.setActualMode(Mode::SHARED);
+  CHECK(read_lock_request<lock::Acquire>(out.asReader()).mode == lock::Mode::kShared);
 }
 
 TEST_CASE("a grant reports whether its holder still has to start the run") {

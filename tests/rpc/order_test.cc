@@ -73,9 +73,4 @@ TEST_CASE("writes that one connection sends without waiting keep their order whi
   check_order(put_while_leadership_moves(cluster, cluster.leader()));
 }
 
-TEST_CASE("so they do if members call each other as clients do") {
-  Cluster cluster(3, Cluster::Calls::kAsClients);
-  check_order(put_while_leadership_moves(cluster, cluster.follower()));
-}
-
 }  // namespace holdfast::test

@@ -12,8 +12,6 @@ namespace holdfast::rpc {
 namespace {
 
 struct Fleet : Gates {
-  using Gates::Gates;
-
   LeaseId grant(milliseconds ttl) {
     return answer_to<state::LeaseGranted>(leader(), token, state::GrantLease{ttl}).lease;
   }
@@ -110,14 +108,6 @@ TEST_CASE_METHOD(Fleet, "a merged renewal is checked again if logins become requ
   CHECK(enabling->verdict() == "ok");
   CHECK(anonymous->verdict() == "not_logged_in");
   CHECK(other->verdict() == "not_logged_in");
-}
-
-TEST_CASE("renewals are forwarded one by one below feature level 13") {
-  Fleet fleet(state::level::kMergedRenewals - 1);
-  const auto both = std::pair(fleet.renew(fleet.lease), fleet.renew(fleet.lease));
-  fleet.pass(milliseconds(100));
-  CHECK(fleet.merged_renewals == 0);
-  CHECK(both.second->verdict() == "ok");
 }
 
 TEST_CASE_METHOD(Fleet, "renewals wait for the next tick only while many clients renew") {

@@ -17,14 +17,13 @@ TEST_CASE("the size limit applies to every kind of key write, but not to a forwa
   state::EditKeys edit;
   edit.edits.emplace_back().key = key;
 
-  const state::Machine machine;
   CallOptions forwarded;
   forwarded.reach = Reach::kThisMember;
   for (const Request& request : {Request(put), Request(transact), Request(edit)}) {
     INFO(Methods::kNames[request.index()]);
-    CHECK(check_on_arrival(machine, {.bytes = 11}, {}, request, route_of(request)).has_value());
-    CHECK_FALSE(check_on_arrival(machine, {.bytes = 10}, {}, request, route_of(request)).has_value());
-    CHECK(check_on_arrival(machine, {.bytes = 10}, forwarded, request, route_of(request)).has_value());
+    CHECK(check_on_arrival({.bytes = 11}, {}, request, route_of(request)).has_value());
+    CHECK_FALSE(check_on_arrival({.bytes = 10}, {}, request, route_of(request)).has_value());
+    CHECK(check_on_arrival({.bytes = 10}, forwarded, request, route_of(request)).has_value());
   }
 }
 
@@ -51,7 +50,7 @@ namespace examples {
 
 template <Limits kLimits, Filter kFilter = Filter::kNone, Has... kMembers>
 struct Declared {
-  using Declaration = Declare<"example", state::Done, level::kFirst, kLimits, kFilter, kMembers...>;
+  using Declaration = Declare<"example", state::Done, kLimits, kFilter, kMembers...>;
 };
 struct Routed {
   Route route() const;

@@ -54,6 +54,8 @@ void read_linearizably(const Surroundings& world, const Attempt& attempt,
     if (!confirmed) return done(fail(confirmed.error()));
     if (node.machine().applied() < floor)
       world.verdict.fail(Invariant::kLinearizableRead, "a read missed what was committed before it came");
+    if (node.machine().feature_level() < kOldestServedLevel)
+      world.verdict.fail(Invariant::kLinearizableRead, "a read is served before the migration is complete");
     done(node.machine().revision());
   };
   attempt.node.linearizable_read(attempt.timeout, std::move(ready));
@@ -75,7 +77,6 @@ void keep_alive(const Surroundings& world, node::Node& node, Duration timeout, L
 void acquire_and_wait(const Attempt& attempt, lock::Acquire acquire,
                       Callback<void(Result<node::Grant>)> done) {
   node::Node& node = attempt.node;
-  if (node.machine().feature_level() < state::level::kLockNesting) acquire.terms.inside.clear();
   auto answered = [&node, acquire, done = std::move(done)](state::Reply reply) mutable {
     if (!reply) return done(fail(reply.error()));
     const auto& [revision, acquired] = std::get<state::LockAnswer>(*reply);

@@ -63,7 +63,8 @@ enum class Figure : std::size_t {
   kIdentical,       ///< a registration changed nothing
   kReturned,        ///< a process that had passed registered again as critical after it lost its lease
   kLastKnownTaken,  ///< another service registered the address of a last known instance
-  kUpgraded,        ///< a cluster that ran at level::kHealth was upgraded
+  kUpgraded,        ///< a cluster that ran at kOldestServedLevel was upgraded
+  kMigrated,        ///< a cluster started with the disks or the backup of an older release
   kLeaseRevoked,    ///< a bulk revocation ended an empty lease
   kLeaseStopped,    ///< a forced revocation stopped the renewals of a lease that was in use
   kRunForgotten,    ///< an operator removed the record of a run
@@ -174,6 +175,7 @@ constexpr std::string_view name_of(Figure figure) {
                                                  "returned",
                                                  "last_known_taken",
                                                  "upgraded",
+                                                 "migrated",
                                                  "leases_revoked",
                                                  "leases_stopped",
                                                  "runs_forgotten",

@@ -24,7 +24,7 @@ void KeptLease::grant(milliseconds ttl, std::function<void(Result<LeaseId>)> don
         ++generation_;
         id_ = std::get<state::LeaseGranted>(*reply).lease;
         // Several attempts may have been made; the lease is no older than the first.
-        safety_.emplace(id_, ttl, sent_at, 0);
+        safety_.emplace(id_, ttl, sent_at);
         arm();
         done(id_);
       });
@@ -33,7 +33,7 @@ void KeptLease::grant(milliseconds ttl, std::function<void(Result<LeaseId>)> don
 void KeptLease::keep(LeaseId lease, milliseconds ttl, Instant sent_at) {
   drop();
   id_ = lease;
-  safety_.emplace(id_, ttl, sent_at, 0);
+  safety_.emplace(id_, ttl, sent_at);
   arm();
 }
 

@@ -64,7 +64,6 @@ void Member::start() {
   if (refused_) return;
   if (!observer_.may_start(*this)) return start_again();
   options_.raft.lacks_state = disk_->checkpoint_damage() == Damage::kRows;
-  if (options_.raft.lacks_state && options_.feature_level < state::level::kRepair) return start_again();
   const Backup* backup = identity_ == founders_ ? backup_.get() : nullptr;
   Result<Found> found = disk_->open(*identity_, backup, disk_events());
   if (!found) return cannot_start(found.error());

@@ -51,6 +51,9 @@ class ModelDisk final : public Disk {
   void install(raft::Snapshot at, std::shared_ptr<node::CheckpointLoader> into,
                Callback<void(Result<void>)> done) override;
 
+  /// Requires: no process has opened this disk.
+  void set_log(const StoredLog& log) { issued_ = durable_ = log; }
+
   void stall(Instant until) override { pace_.stall(until); }
   void fail_a_write() override { failing_ = true; }
   void fill() override { take_space(random_.chance(30) ? kPlenty : random_.below(20)); }

@@ -33,6 +33,7 @@ std::shared_ptr<const Backup> another(const Backup& backup) {
 std::shared_ptr<const Backup> World::old_cluster() {
   WorldOptions options = draw_options(options_.old_cluster);
   options.old_cluster = 0;
+  options.old_level = 0;
   options.disk.sqlite = false;
   World old(options_.old_cluster, options);
   if (out_) old.print_to(out_);
@@ -120,6 +121,7 @@ void World::force_new_cluster(Member& survivor) {
   WorldOptions options = options_;
   options.voters = 1;
   options.old_cluster = 0;
+  options.old_level = 0;
   options.mistaken_backup = false;
   options.faults.older_copy = 0;  // or it may have to be left, too
   World next(random_.next(), options);

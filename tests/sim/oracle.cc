@@ -91,7 +91,7 @@ void Oracle::begin_with(const Backup& backup) {
   old_leases_ = machine_.epochs().lease_granted_at(Index()).value();
 }
 
-/// The first leader of a restored cluster comes: each lease of the backup has its whole time from here on.
+/// The migration is complete, and each lease has its whole TTL from here on.
 void Oracle::begin_leases() {
   for (const auto& [id, lease] : machine_.leases().all()) {
     if (machine_.leases().is_live(id)) leases_[id].safe_until = schedule_.now() + at_least(lease.ttl);
@@ -99,7 +99,6 @@ void Oracle::begin_leases() {
 }
 
 void Oracle::commit(const raft::Entry& entry) {
-  if (!has_begun()) begin_leases();
   entries_.push_back(entry);
   if (entry.membership) change(entry);
   if (entry.kind == raft::EntryKind::kCommand) {
@@ -153,9 +152,9 @@ void Oracle::apply(const raft::Entry& entry) {
     return;
   }
   if (const auto* end = std::get_if<state::EndLeases>(&command->operation)) check_expiry(end->leases);
-  check_restored(*command);
+  const bool was_migrating = is_migrating();
+  if (was_migrating && entry.term != old_term_) check_migration(*command);
   const Revision history_began = machine_.first_watchable();
-  const bool is_too_early = is_before_first_revision();
   RanTransaction ran{machine_.revision(), {}, {}, {}};
   if (const auto* transaction = std::get_if<state::Transaction>(&command->operation))
     ran.branches = branches_of(*transaction, versions_.at(ran.before), machine_.locks());
@@ -163,8 +162,7 @@ void Oracle::apply(const raft::Entry& entry) {
   revocations_.before(*command, machine_);
   state::Applied applied = machine_.apply(entry.index, entry.payload);
   rights_->after(*command, applied, machine_);
-  if (is_too_early && !applied.events.empty())
-    verdict_.fail(Invariant::kVersions, "something is written before the cluster has its first revision");
+  if (was_migrating && !is_migrating()) begin_leases();
   check_numbers(*command, applied);
   check_compaction(*command, history_began);
   if (const auto* revoke = std::get_if<state::RevokeLease>(&command->operation)) {
@@ -193,10 +191,16 @@ void Oracle::apply(const raft::Entry& entry) {
   check_transaction(*command, applied, std::move(ran));
 }
 
-void Oracle::check_restored(const state::Command& command) {
+bool Oracle::is_migrating() const {
+  return machine_.backup_made() != 0 || machine_.feature_level() < kOldestServedLevel;
+}
+
+void Oracle::check_migration(const state::Command& command) {
   const bool begins = std::holds_alternative<state::BeginRestored>(command.operation);
   if (machine_.backup_made() != 0 && !begins)
     verdict_.fail(Invariant::kRestored, "a restored cluster does something before it begins anew");
+  if (!begins && !std::holds_alternative<state::RaiseFeatureLevel>(command.operation))
+    verdict_.fail(Invariant::kVersions, "a command is committed before the migration is complete");
 }
 
 void Oracle::check_numbers(const state::Command& command, const state::Applied& applied) {

@@ -66,6 +66,9 @@ class Oracle {
   /// As the options of all members have them.
   void limit_history(const node::HistoryLimits& limits) { kept_history_.set_limits(limits); }
 
+  /// The entries of this term are from an older release, which served clients at a lower level.
+  void expect_old_entries(Term term) { old_term_ = term; }
+
   /// The HealthChecker has no model of shared instances.
   void skip_health_model() { checks_health_ = false; }
 
@@ -128,7 +131,7 @@ class Oracle {
   void begin_with(const Backup& backup);
   void begin_leases();
   void apply(const raft::Entry& entry);
-  void check_restored(const state::Command& command);
+  void check_migration(const state::Command& command);
   void check_numbers(const state::Command& command, const state::Applied& applied);
   void check_compaction(const state::Command& command, Revision before);
   void change(const raft::Entry& entry);
@@ -137,7 +140,7 @@ class Oracle {
   void check_expiry(const std::vector<LeaseId>& leases);
   void check_change(const config::Change& change);
   // What is about versions: oracle_versions.cc.
-  bool is_before_first_revision() const;
+  bool is_migrating() const;
   void check_effect(const state::Command& command, const state::Applied& applied);
   void check_ended(LeaseId lease);
   void check_transaction(const state::Command& command, const state::Applied& applied, RanTransaction ran);
@@ -174,6 +177,7 @@ class Oracle {
   Revision old_revision_;
   std::uint64_t old_leases_ = 0;
   Revision newest_seen_;
+  Term old_term_;
 };
 
 }  // namespace holdfast::sim

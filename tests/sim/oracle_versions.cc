@@ -2,20 +2,10 @@
 #include <utility>
 #include <variant>
 
-#include "raft/quorum.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/transaction_model.h"
 
 namespace holdfast::sim {
-
-/// Everybody has said that it knows revisions from 1 on, so that the cluster is about to begin with that.
-bool Oracle::is_before_first_revision() const {
-  if (machine_.revision() || machine_.feature_level() >= state::level::kSecondRelease) return false;
-  const std::vector<MemberId> everybody = raft::all_members(membership());
-  return std::all_of(everybody.begin(), everybody.end(), [this](MemberId member) {
-    return machine_.level_of(member) >= state::level::kSecondRelease;
-  });
-}
 
 /// What holds for every command.
 void Oracle::check_effect(const state::Command& command, const state::Applied& applied) {

@@ -51,7 +51,7 @@ void ServiceOwner::add() {
   run(std::move(wish), true, [this](const state::Reply& reply) {
     if (reply) {
       registered_at_ = std::get<state::Done>(*reply).revision;
-    } else if (reply.error().code == Errc::kInstanceNotFound || reply.error().code == Errc::kNotEnabled) {
+    } else if (reply.error().code == Errc::kInstanceNotFound) {
       registered_at_ = {};  // somebody starts it again
     }
   });

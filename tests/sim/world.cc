@@ -56,7 +56,7 @@ raft::Membership World::first_membership() const {
 
 void World::make_members() {
   const raft::Membership membership = first_membership();
-  if (options_.old_cluster != 0) backup_ = old_cluster();
+  if (options_.old_cluster != 0) backup_ = options_.old_level != 0 ? old_backup() : old_cluster();
   oracle_.found(membership, backup_.get());
   oracle_.limit_history(options_.node.history);
   for (const raft::Member& founder : membership.voters) make_member(founder, membership);
@@ -66,6 +66,7 @@ void World::make_members() {
   }
   for (std::size_t i = 0; i < options_.voters; ++i) members_[i]->restore_with(backup_);
   if (backup_ && options_.mistaken_backup) mistake_backup();
+  if (!backup_ && options_.old_level != 0 && !options_.disk.sqlite) write_old_logs();
 }
 
 void World::make_member(const raft::Member& each, std::optional<raft::Membership> founders) {
@@ -199,6 +200,8 @@ WorldResult World::run() {
 void World::begin() {
   make_members();
   make_actors();
+  if (options_.migrates_without_a_member && oracle_.has_begun())
+    migrate_without(*members_[options_.voters - 1]);
   for (auto& member : members_) member->start();
   for (auto& actor : actors_) actor->start();
   tell_connections();

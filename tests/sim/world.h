@@ -66,6 +66,9 @@ struct WorldOptions {
   std::uint64_t old_cluster = 0;
   bool is_survivor = false;      ///< what its last member has, committed or not; else a backup
   bool mistaken_backup = false;  ///< one founder begins with another one at first
+  /// The disks, or with `old_cluster` the backup, are of a release with this level. Zero: of this release.
+  std::uint16_t old_level = 0;
+  bool migrates_without_a_member = false;  ///< the last voter starts only after the migration
   bool careless_clients = false;
   /// An operator revokes leases and tokens, forgets runs and sets quotas. Some runs have a short retention.
   bool has_cleanup = false;
@@ -144,6 +147,11 @@ class World {
   bool accept_older_copies();
   void come_to_rest();
   WallTime true_wall_time() const;
+
+  // See migration.cc.
+  std::shared_ptr<const Backup> old_backup();
+  void write_old_logs();
+  void migrate_without(const Member& absent);
 
   // See drills.cc.
   void run_drill();

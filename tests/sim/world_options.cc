@@ -173,10 +173,6 @@ void draw_checks(std::uint64_t seed, WorldOptions& options) {
   Random random(seed ^ 0x4ea174ea174ea17);  // its own: all other worlds stay as they are
   if (!options.lockers_with_modes.empty() || !random.chance(25)) return;
   options.checked_instances = static_cast<int>(random.between(3, 5));
-  // The rule for removals depends on the feature level. A backup may need the newest level.
-  if (options.old_cluster != 0 || !random.chance(40)) return;
-  options.node.feature_level = state::level::kHealth;
-  options.upgrade_after = options.trouble * 2 / 3;
 }
 
 /// Some of the worlds without lock modes and checks have nested locks.
@@ -184,10 +180,6 @@ void draw_nesting(std::uint64_t seed, WorldOptions& options) {
   Random random(seed ^ 0x2e572e572e57);  // its own: all other worlds stay as they are
   if (options.lockers_with_modes.empty() && options.checked_instances == 0 && random.chance(20))
     options.lockers_with_modes.assign(random.between(4, 5), Locker::Kind::kOuter);
-  // The rules for locks depend on the feature level. A backup may need the newest level.
-  if (options.lockers_with_modes.empty() || options.old_cluster != 0 || !random.chance(15)) return;
-  options.node.feature_level = state::level::kHealth;
-  options.upgrade_after = options.trouble / 2;
 }
 
 /// Some worlds have an operator who cleans up. Most of them have runs or users too.
@@ -198,10 +190,6 @@ void draw_cleanup(std::uint64_t seed, WorldOptions& options) {
   if (options.lockers_with_modes.empty() && options.checked_instances == 0)
     options.lockers_with_modes.assign(random.between(3, 4), Locker::Kind::kRuns);
   if (options.users == 0 && random.chance(25)) options.users = 2;
-  // A backup may need the newest level.
-  if (options.upgrade_after || options.old_cluster != 0 || !random.chance(20)) return;
-  options.node.feature_level = state::level::kCleanup - 1;
-  options.upgrade_after = options.trouble / 3;
 }
 
 /// Every lock mode meets the pause after a restore.
@@ -235,10 +223,24 @@ void draw_rules(std::uint64_t seed, WorldOptions& options) {
   options.lockers_with_modes.clear();
   // The backup must contain rules too.
   if (options.old_cluster != 0) options.old_cluster = random.between(kFirstRuleSeed, kLastRuleSeed);
-  if (options.upgrade_after || options.old_cluster != 0 || !random.chance(20)) return;
-  options.node.feature_level = state::level::kRules - 1;
-  options.upgrade_after = options.trouble / 5;
-  options.upgrade_pause = options.trouble / 20;
+}
+
+/// Some clusters start with the data of an older release, and some get a rolling upgrade.
+void draw_upgrade(std::uint64_t seed, WorldOptions& options) {
+  Random random(seed ^ 0x01d1e7e101d);
+  // The old data has neither a catalog nor rules, and is written only to the model of a disk.
+  const bool has_old_data = seed < kFirstCatalogSeed && !options.disk.sqlite;
+  if (has_old_data && random.chance(options.old_cluster != 0 ? 30 : 12)) {
+    constexpr std::uint16_t kReleased[] = {4, 5, 9, 10, 11, 12, 13};
+    options.old_level = kReleased[random.below(std::size(kReleased))];
+    if (options.old_cluster != 0 || options.voters < 3 || !random.chance(30)) return;
+    options.migrates_without_a_member = true;
+    options.network.loss_percent = options.network.straggler_percent = options.disk.stall_percent = 0;
+  } else if (options.old_cluster == 0 && random.chance(10)) {  // a backup may need the newest level
+    options.node.feature_level = kOldestServedLevel;
+    options.upgrade_after = options.trouble / 3;
+    if (random.chance(50)) options.upgrade_pause = options.trouble / 20;
+  }
 }
 
 /// With the server's default timeouts.
@@ -304,6 +306,7 @@ WorldOptions draw_options(std::uint64_t seed) {
   draw_catalog(seed, options);
   draw_rules(seed, options);
   draw_lock_pause(seed, options);
+  draw_upgrade(seed, options);
   if (random.chance(50)) options.node.raft.commit_news_delay = milliseconds(random.between(1, 100));
   options.disk.tears = options.voters > 1 && random.chance(25);
   if (options.disk.tears) options.faults.damaged_commit = 6;

@@ -90,7 +90,11 @@ THIRD_PARTY = {
 }
 IN_STRING = r'(?:[^"\\]|\\.)*'
 # Pattern, why, and the folders where it is at home.
+OLD_LEVELS = re.findall(r"uint16_t (k\w+) =", (pathlib.Path(__file__).resolve().parents[2] / "state/old_levels.h").read_text())
 BANNED = [
+    (rf"\blevel::(?:{'|'.join(OLD_LEVELS)})\b|feature_level(?:\(\))? [<>]=? (?:1[0-4]|\d)\b",
+     "clients are served from kOldestServedLevel on, so only stored data has older levels",
+     {"state", "storage", "node/migration", "server/import", "server/start/backup_rules.cc", "server/start/etcd_import.cc", "tests"}),
     (r"setupAsyncIo", "KJ runs on asio: net/event_loop", set()),
     (r"\bsleep_for\b|\bsleep_until\b|\busleep\s*\(|\bnanosleep\s*\(|(?<![\w.])sleep\s*\(", "nothing waits by sleeping", set()),
     (r"\b(?:system|steady|high_resolution)_clock::now|\bclock_gettime\s*\(|\bgettimeofday\s*\(",

@@ -80,6 +80,7 @@ class Rules(unittest.TestCase):
     def test_banned_calls_are_seen_in_code_but_not_in_comments(self):
         for line in ["kj::setupAsyncIo();", "std::this_thread::sleep_for(x);", "auto t = std::chrono::steady_clock::now();",
                      "std::random_device r;", "std::thread t;", "auto f = [=] {};",
+                     "if (level < state::level::kRouting) return;", "if (machine.feature_level() >= 12) return;",
                      'fail("\\"" + key + "\\" is above kMaxKeyBytes");', 'KJ_REQUIRE(size < kMost, "too long");']:
             self.assertTrue(self.breaches(check.banned_words, {"raft/a.cc": line + "\n"}), line)
             self.assertFalse(self.breaches(check.banned_words, {"raft/a.cc": "// " + line + "\n"}), line)

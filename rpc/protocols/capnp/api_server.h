@@ -46,7 +46,7 @@ class CallLoop final : public Loop {
 /// destroyed: what a closed connection cancels ends in the loop's next turn.
 class ApiServer {
  public:
-  /// `member_calls`: to and from other members; null: they are called as a client would. `to_members`: how
+  /// `member_calls`: to and from other members; null: there are none. `to_members`: how
   /// such connections are encrypted.
   ApiServer(net::EventLoop& loop, node::Node& node, Identity identity, LogSink& logging,
             DataDirectory data_directory = {}, node::MemberCalls* member_calls = nullptr,

@@ -60,7 +60,6 @@ struct RunProbeMethod : Translation<&schema::Internal::Client::runProbeRequest, 
   static void fill(const ProbeOutcome& outcome, schema::Internal::ProbeOutcome::Builder ok) {
     ok.setStatus(static_cast<std::uint8_t>(outcome.status));
     ok.setOutput(as_text(outcome.output));
-    ok.setIsUnreachable(outcome.kind == Kind::kUnreachable);
     ok.setKind(wire_kind(outcome.kind));
   }
   static ProbeOutcome parse(schema::Internal::ProbeOutcome::Reader ok) {
@@ -83,14 +82,12 @@ struct RunProbeMethod : Translation<&schema::Internal::Client::runProbeRequest, 
   }
   static Kind read_kind(schema::Internal::ProbeOutcome::Reader ok) {
     switch (ok.getKind()) {
-      case WireKind::COMPLETED:
-        return Kind::kCompleted;
       case WireKind::UNREACHABLE:
         return Kind::kUnreachable;
       case WireKind::NOT_ALLOWED:
         return Kind::kNotAllowed;
-      default:  // a member of 0.4.0, or a kind that a later version has added
-        return infer_outcome_kind(string_of(ok.getOutput()), ok.getIsUnreachable());
+      default:
+        return Kind::kCompleted;
     }
   }
 };

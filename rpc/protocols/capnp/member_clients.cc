@@ -2,100 +2,22 @@
 
 #include <chrono>
 #include <iterator>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "base/endpoint.h"
 #include "net/capnp/compatibility.h"
+#include "net/capnp/rpc_connection.h"
 #include "net/connect.h"
 #include "rpc/protocols/capnp/member_messages.h"
-#include "schema/member_call.capnp.h"
-#include "state/feature_level.h"
+#include "schema/api.capnp.h"
 
 namespace holdfast::rpc {
 
 namespace {
 
 constexpr milliseconds kConnectTimeout{1000};
-
-kj::Exception disconnected(const std::string& message) {
-  return kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
-                       kj::heapString(message.c_str()));
-}
-
-template <typename Interface>
-std::pair<const std::uint64_t, capnp::Capability::Client> entry(typename Interface::Client service) {
-  return {capnp::typeId<Interface>(), kj::mv(service)};
-}
-
-}  // namespace
-
-kj::Promise<capnp::Capability::Client> MemberConnections::service(MemberId member,
-                                                                  const std::string& client_endpoint,
-                                                                  std::uint64_t interface_id) {
-  Link& link = link_to(member, client_endpoint);
-  return link.connected.addBranch().then(
-      [this, member, number = link.number, interface_id]() -> capnp::Capability::Client {
-        Link* const there = find(member, number);
-        if (!there) kj::throwFatalException(disconnected("the connection was lost immediately"));
-        return there->services.at(interface_id);
-      });
-}
-
-MemberConnections::Link* MemberConnections::find(MemberId member, std::uint64_t number) {
-  const auto found = links_.find(member);
-  const bool is_meant = found != links_.end() && (number == 0 || found->second->number == number);
-  return is_meant ? found->second.get() : nullptr;
-}
-
-MemberConnections::Link& MemberConnections::link_to(MemberId member, const std::string& client_endpoint) {
-  std::unique_ptr<Link>& link = links_[member];
-  if (link && link->endpoint == client_endpoint) return *link;
-  link = std::make_unique<Link>();
-  link->endpoint = client_endpoint;
-  link->number = ++last_number_;
-  const auto endpoint = parse_endpoint(client_endpoint);
-  auto opened = endpoint ? open(member, link->number, *endpoint)
-                         : kj::Promise<void>(disconnected(endpoint.error().message));
-  link->connected = opened.fork();
-  // A failed attempt is forgotten, so that the next call makes a new one.
-  tasks_.add(link->connected.addBranch().catch_([this, member, number = link->number](kj::Exception&&) {
-    return kj::evalLater([this, member, number] { drop(member, number); });
-  }));
-  return *link;
-}
-
-kj::Promise<void> MemberConnections::open(MemberId member, std::uint64_t number, const Endpoint& endpoint) {
-  return net::connect(loop_, endpoint, kConnectTimeout, encryption_)
-      .then([this, member, number](kj::Own<net::MessageStream> stream) {
-        Link* const link = find(member, number);
-        if (!link) return;
-        link->connection = std::make_unique<net::RpcConnection>(kj::mv(stream));
-        auto here =
-            link->connection->bootstrap().castAs<schema::Holdfast>().hereRequest().send().getHoldfast();
-        link->services.insert(entry<schema::Leases>(here.leasesRequest().send().getLeases()));
-        link->services.insert(entry<schema::Config>(here.configRequest().send().getConfig()));
-        link->services.insert(entry<schema::Registry>(here.registryRequest().send().getRegistry()));
-        link->services.insert(entry<schema::Locks>(here.locksRequest().send().getLocks()));
-        link->services.insert(entry<schema::Cluster>(here.clusterRequest().send().getCluster()));
-        tasks_.add(link->connection->on_disconnect().then([this, member, number] {
-          return kj::evalLater([this, member, number] { drop(member, number); });
-        }));
-      });
-}
-
-void MemberConnections::drop(MemberId member, std::uint64_t number) {
-  if (!find(member, number)) return;
-  // Out of the map first: calls that fail by this may ask for a new link at once.
-  const auto found = links_.find(member);
-  const auto link = std::move(found->second);
-  links_.erase(found);
-}
-
-void MemberConnections::taskFailed(kj::Exception&& exception) {
-  logging_.write(LogLevel::kDebug, "member_link_failed", {{"error", exception.getDescription().cStr()}});
-}
-
-namespace {
-
 constexpr milliseconds kCheckInterval{250};
 // Longer than the largest answer of another call takes on a line that is worth having.
 constexpr int kMostSilentChecks = 16;
@@ -138,14 +60,16 @@ class MemberClients::PassedCall final : public Waiting {
         });
   }
 
-  void send_as_client(const Request& request, const CallOptions& options) {
-    // The client port does not serve internal methods.
-    if (method_.interface_id == capnp::typeId<schema::Internal>())
-      return end_later({ForwardResult::Fate::kAnswered, fail(unknown_method({}))});
-    sent_ = clients_.here_.service(to_.id, to_.client_endpoint, method_.interface_id)
-                .then([this, request, options](capnp::Capability::Client service) {
-                  is_sent_ = true;
-                  auto call = net::new_request(service, method_.interface_id, method_.number, nullptr);
+  void send_to_client_port(const Request& request, const CallOptions& options) {
+    const auto endpoint = parse_endpoint(to_.client_endpoint);
+    if (!endpoint) return end_later(unreachable(endpoint.error().message));
+    sent_ = net::connect(clients_.event_loop_, *endpoint, kConnectTimeout, clients_.encryption_)
+                .then([this, request, options](kj::Own<net::MessageStream> stream) {
+                  connection_ = std::make_unique<net::RpcConnection>(kj::mv(stream));
+                  auto here =
+                      connection_->bootstrap().castAs<schema::Holdfast>().hereRequest().send().getHoldfast();
+                  capnp::Capability::Client cluster = here.clusterRequest().send().getCluster();
+                  auto call = net::new_request(cluster, method_.interface_id, method_.number, nullptr);
                   method_.write(request, options, call);
                   return call.send();
                 })
@@ -153,7 +77,7 @@ class MemberClients::PassedCall final : public Waiting {
                     [this](capnp::Response<capnp::AnyPointer>&& results) {
                       end_later({ForwardResult::Fate::kAnswered, method_.parse(results)});
                     },
-                    [this](kj::Exception&& exception) { end_later(failed(exception)); })
+                    [this](kj::Exception&& error) { end_later(unreachable(error.getDescription().cStr())); })
                 .eagerlyEvaluate(nullptr);
   }
 
@@ -189,16 +113,8 @@ class MemberClients::PassedCall final : public Waiting {
     if (is_unknown(error.code)) return lost(std::move(error.message));
     return {ForwardResult::Fate::kNotSent, fail(std::move(error))};
   }
-  ForwardResult failed(const kj::Exception& exception) {
-    const std::string why = exception.getDescription().cStr();
-    if (!is_sent_) {
-      clients_.unreachable(to_, why);
-      return not_sent(to_.name + " cannot be reached at " + to_.client_endpoint + ": " + why);
-    }
-    if (exception.getType() == kj::Exception::Type::UNIMPLEMENTED) {
-      return {ForwardResult::Fate::kAnswered, fail(unknown_method(": " + why))};
-    }
-    return lost(why);
+  ForwardResult unreachable(const std::string& why) const {
+    return not_sent(to_.name + " cannot be reached at " + to_.client_endpoint + ": " + why);
   }
 
   MemberClients& clients_;
@@ -209,18 +125,19 @@ class MemberClients::PassedCall final : public Waiting {
   Member* member_ = nullptr;
   std::unique_ptr<Loop::Timer> timer_;
   std::uint64_t number_ = 0;  // over the members' own connections, while it is under way
-  bool is_sent_ = false;
+  std::unique_ptr<net::RpcConnection> connection_;  // to the client port
   kj::Promise<void> sent_ = nullptr;
   node::Lifetime lifetime_;
 };
 
 MemberClients::MemberClients(net::EventLoop& event_loop, Loop& loop, node::Node& node, LogSink& logging,
                              node::MemberCalls* calls, net::Encryption encryption)
-    : loop_(loop),
+    : event_loop_(event_loop),
+      loop_(loop),
       node_(node),
       logging_(logging),
       calls_(calls),
-      here_(event_loop, logging, std::move(encryption)) {}
+      encryption_(std::move(encryption)) {}
 
 MemberClients::~MemberClients() noexcept {}  // what KJ's types throw when they are destroyed is a bug here
 
@@ -243,20 +160,12 @@ std::unique_ptr<MemberClients::PassedCall> MemberClients::send(const Target& to,
                                                                std::optional<Duration> within,
                                                                Callback<void(ForwardResult)> done) {
   auto call = std::make_unique<PassedCall>(*this, to, request, within, std::move(done));
-  // A new member does not know the cluster's level yet, and the client port would not see the credentials.
-  const auto has_credentials = [&caller = options.caller] {
-    return caller && !(caller->token_hash.empty() && caller->user.empty() && caller->names.empty());
-  };
-  const bool all_take_calls =
-      calls_ != nullptr && (node_.machine().feature_level() >= state::level::kSecondRelease ||
-                            (has_credentials() && !node_.freshness().has_caught_up));
-  if (all_take_calls && calls_->can_call(to.id)) {
+  if (calls_ != nullptr && calls_->can_call(to.id)) {
     call->send_to_member(request, options);
-  } else if (all_take_calls && !std::holds_alternative<OwnStatus>(request)) {
-    // Never by two ways: what goes the second could overtake what went the first.
-    call->end_later(not_sent(to.name + " is not connected"));
+  } else if (std::holds_alternative<OwnStatus>(request)) {
+    call->send_to_client_port(request, options);
   } else {
-    call->send_as_client(request, options);
+    call->end_later(not_sent(to.name + " is not connected"));
   }
   return call;
 }
@@ -320,22 +229,6 @@ void MemberClients::give_up(MemberId id, Member& member) {
   member.asked.reset();
   const std::vector<PassedCall*> calls(member.calls.begin(), member.calls.end());
   for (PassedCall* const call : calls) call->end_later(lost(member.target.name + " has stopped responding"));
-  here_.drop(id);
-}
-
-/// In the log once for each leader and address: every call that is passed on meets the same.
-void MemberClients::unreachable(const Target& to, const std::string& why) {
-  const auto leader = node_.leader();
-  if (!leader || leader->id != to.id) return;
-  const std::string where = to.name + " " + to.client_endpoint;
-  if (std::exchange(unreachable_, where) == where) return;
-  logging_.write(LogLevel::kWarn, "leader_unreachable",
-                 {{"leader", to.name},
-                  {"endpoint", to.client_endpoint},
-                  {"error", why},
-                  {"explanation",
-                   "this member forwards client writes to the leader's advertised client address; make sure "
-                   "that the other members can reach that address"}});
 }
 
 }  // namespace holdfast::rpc

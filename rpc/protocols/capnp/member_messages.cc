@@ -44,14 +44,6 @@ Caller read_caller(schema::Caller::Reader in) {
           .proven_at = in.getProvenAt()};
 }
 
-Error unknown_method(const std::string& why) {
-  return {Errc::kNotEnabled,
-          "the leader runs a version that does not support this request, so nothing was changed; upgrade the "
-          "leader" +
-              why,
-          {}};
-}
-
 Blob encode_member_call(const Request& request, const CallOptions& options) {
   const ApiMethod& method = method_for(request);
   ShortMessage message;
@@ -102,7 +94,11 @@ ForwardResult decode_member_answer(const ApiMethod& method, const Blob& answer) 
   UserId token_user;
   Revision revision;
   const auto read = [&](schema::MemberAnswer::Reader in) -> Result<Answer> {
-    if (!in.isResults()) return fail(unknown_method({}));
+    if (!in.isResults()) {
+      return fail(Errc::kNotEnabled,
+                  "the leader runs a version that does not support this request, so nothing was changed; "
+                  "upgrade the leader");
+    }
     token_user = UserId(in.getTokenUser());
     revision = Revision(in.getRevision());
     return method.parse(in.getResults());

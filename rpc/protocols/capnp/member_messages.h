@@ -32,6 +32,4 @@ Blob encode_unknown_method();
 /// Errors in `answer`: the other member's; kNotEnabled if its version has no such method; kCorrupt.
 ForwardResult decode_member_answer(const ApiMethod& method, const Blob& answer);
 
-Error unknown_method(const std::string& why);
-
 }  // namespace holdfast::rpc

@@ -212,8 +212,7 @@ class LeaseLeases final : public Work, private Call {
     responder_.end({});
   }
   void failed(const Error& error) {
-    const bool leader_cannot_list = error.code == Errc::kNotEnabled || error.code == Errc::kLimitExceeded;
-    if (is_local_ || !leader_cannot_list) return responder_.end(status_of(error));
+    if (is_local_ || error.code != Errc::kLimitExceeded) return responder_.end(status_of(error));
     fallback_ = std::make_unique<LeaseLeases>(context_, options_, responder_, true);
     fallback_->start();
   }

@@ -20,7 +20,7 @@ constexpr GrpcClient::Metadata kNeedsLeader{{}, true};
 /// A member that may lose the two others.
 struct LeaderLoss {
   explicit LeaderLoss(milliseconds patience)
-      : cluster(3, Cluster::Calls::kBetweenMembers, {.leader_patience = patience}),
+      : cluster(3, {.leader_patience = patience}),
         member(cluster.follower()),
         server(cluster, member),
         client(server.connect()) {}

@@ -168,10 +168,8 @@ TEST_CASE("leases are listed with the soonest to end first") {
   CHECK(ids == std::vector<std::int64_t>{10, 20, 30});
 }
 
-TEST_CASE("a follower asks the leader for the order of leases, or lists them itself if it cannot") {
-  // Members that call each other as clients cannot forward internal methods.
-  const auto calls = GENERATE(Cluster::Calls::kBetweenMembers, Cluster::Calls::kAsClients);
-  Cluster cluster(3, calls);
+TEST_CASE("a follower asks the leader for the order of leases") {
+  Cluster cluster(3);
   for (const std::int64_t id : {30, 10, 20})
     ask<pb::LeaseGrantResponse>(cluster.leader(), kGrant, grant_request(4000 - id * 100, id));
   Member& follower = cluster.follower();
@@ -182,13 +180,8 @@ TEST_CASE("a follower asks the leader for the order of leases, or lists them its
   for (const auto& lease : list.leases()) ids.push_back(lease.id());
   const auto& counters = follower.server->context().counters.calls;
   const auto local_reads = counters[rpc::Request(rpc::ListLocalLeaseIds{}).index()].succeeded.value();
-  if (calls == Cluster::Calls::kBetweenMembers) {
-    CHECK(ids == std::vector<std::int64_t>{30, 20, 10});
-    CHECK(local_reads == 0);
-  } else {
-    CHECK_THAT(ids, Catch::UnorderedEquals(std::vector<std::int64_t>{10, 20, 30}));
-    CHECK(local_reads == 1);
-  }
+  CHECK(ids == std::vector<std::int64_t>{30, 20, 10});
+  CHECK(local_reads == 0);
 }
 
 TEST_CASE("the headers of a lagging follower are not below an acknowledged write") {

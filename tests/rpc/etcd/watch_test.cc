@@ -289,7 +289,7 @@ TEST_CASE("however often a slow client asks for progress, each of its watches ha
 TEST_CASE("a quiet watch is told how far it has come, if it wants that") {
   rpc::RequestLimits limits;
   limits.watch_progress = milliseconds(50);
-  Cluster cluster(1, Cluster::Calls::kBetweenMembers, limits);
+  Cluster cluster(1, limits);
   Watches watches(cluster.leader());
   pb::WatchCreateRequest wanted = watch_request("a");
   watches.created(wanted);

@@ -121,12 +121,6 @@ TEST_CASE("a member with an unwritable checkpoint is recovered if it becomes the
   CHECK((result.failure ? result.failure->what : "") == "");
 }
 
-// n5 supported level 11 and removed itself. The next entry raised the feature level to 14.
-TEST_CASE("a removed member of an older version may exit when the feature level rises") {
-  const WorldResult result = run(7000870501077);
-  CHECK((result.failure ? result.failure->what : "") == "");
-}
-
 // Every member gave up its reserve for a cleanup, and restored the reserve before the cleanup retried. Each
 // time, the leader transferred leadership to a member with more space, which restarted the TTL of every
 // lease.

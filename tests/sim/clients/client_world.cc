@@ -11,12 +11,8 @@ namespace holdfast::sim {
 
 namespace {
 
-constexpr std::uint16_t kOlderLevel = kJudgedClaimsLevel - 1;
-
 /// The holds of a healthy client last up to three TTLs, and a deaf client blocks a lock for two.
 constexpr int kTtlsForProgress = 40;
-
-bool is_judged(const LockClient& client) { return client.claim()->sequence() != 0; }
 
 }  // namespace
 
@@ -47,7 +43,7 @@ WorldOptions draw_client_world(std::uint64_t seed) {
                     .flipped_bit = 0,
                     .older_copy = 0,
                     .empty_disks = 0};
-  if (random.chance(45)) options.node.feature_level = random.chance(60) ? kOlderLevel : kJudgedClaimsLevel;
+  if (random.chance(25)) options.node.feature_level = kOldestServedLevel;
   options.has_cleanup = random.chance(25);
   if (random.chance(50)) options.node.max_lock_pause = std::chrono::minutes(1);
   return options;
@@ -57,8 +53,7 @@ ClientWorld::ClientWorld(World& first)
     : cluster_(&first),
       random_(first.random_.fork()),
       stage_{first.schedule_, first.verdict_, &first.members_, &first.oracle_},
-      ttl_(random_.between(600, 1200)),
-      starts_ordered_(first.options_.node.feature_level >= kJudgedClaimsLevel) {}
+      ttl_(random_.between(600, 1200)) {}
 
 ClientWorld::~ClientWorld() = default;
 
@@ -66,7 +61,7 @@ void ClientWorld::run() {
   cluster_->options_.node.busy_until = [this](Instant) { return busy_until_; };
   cluster_->begin_cluster();
   run_until(std::chrono::seconds(5),
-            [this] { return stage_.oracle->machine().feature_level() >= kOlderLevel; });
+            [this] { return stage_.oracle->machine().feature_level() >= kOldestServedLevel; });
   make_clients();
   switch (cluster_->options_.client_drill) {
     case ClientDrill::kSlowLinks:
@@ -83,9 +78,7 @@ void ClientWorld::run() {
 
 void ClientWorld::make_clients() {
   const auto new_line = [this]() -> Line& {
-    const bool is_released_client =
-        cluster_->options_.client_drill == ClientDrill::kFaults && random_.chance(10);
-    return lines_.emplace_back(stage_, random_.fork(), cluster_->draw_drift(), is_released_client);
+    return lines_.emplace_back(stage_, random_.fork(), cluster_->draw_drift());
   };
   const LockClient::Observer observer{[this](const LockClient& client) { started_work(client); },
                                       [this](const LockClient& client) { lost_lock(client); }};
@@ -107,7 +100,7 @@ void ClientWorld::run_faults() {
   const Duration trouble = cluster_->options_.trouble;
   cluster_->faults_.begin();
   if (cluster_->options_.has_cleanup)
-    revoke_leases(lines_.emplace_back(stage_, random_.fork(), cluster_->draw_drift(), false));
+    revoke_leases(lines_.emplace_back(stage_, random_.fork(), cluster_->draw_drift()));
   for (Line& line : lines_) line.faults = draw_line_faults();
   change_a_line();
   if (random_.chance(60)) upgrade_members(*cluster_, trouble / 3);
@@ -215,7 +208,7 @@ void ClientWorld::run_slow_links() {
     line.faults.buffers_streams = random_.chance(50);
   }
   run_for(cluster_->options_.trouble);
-  check_progress(true);
+  check_progress();
 }
 
 /// The members read no request for longer than a TTL. A registration survives that, and a lease whose client
@@ -321,7 +314,7 @@ void ClientWorld::heal_and_check() {
   for (LockClient& locker : lockers_) locker.wake();
   has_faults_ = false;
   check_health();
-  check_progress(stage_.oracle->machine().feature_level() >= kJudgedClaimsLevel);
+  check_progress();
 
   for (Line& line : lines_) line.faults = {};
   for (LockClient& locker : lockers_) locker.finish();
@@ -332,10 +325,10 @@ void ClientWorld::heal_and_check() {
 }
 
 /// One client's link stays too bad to work with. That client must not block the others.
-void ClientWorld::check_progress(bool has_judgements) {
+void ClientWorld::check_progress() {
   if (Line& line = lines_.front(); is_healed_ && random_.chance(70)) {
     impaired_ = &line;
-    if (has_judgements && !line.is_released_client() && random_.chance(60)) {
+    if (random_.chance(60)) {
       line.faults.drops_responses = true;
     } else {
       line.faults.one_way = ttl_ * 31 / 100;
@@ -357,7 +350,6 @@ void ClientWorld::check_progress(bool has_judgements) {
     stage_.verdict.fail(Invariant::kProgress, blocked()->name() + " does not get lock " + blocked()->lock());
 }
 
-/// Below feature level 12, and for a released client, a late report can win.
 void ClientWorld::check_health() {
   for (const InstanceClient& client : instances_) {
     const registry::Instance* const listed =
@@ -370,7 +362,7 @@ void ClientWorld::check_health() {
     const auto own = std::ranges::find(reports, client.lease(), &registry::Share::lease);
     if (own == reports.end()) {
       stage_.verdict.fail(Invariant::kProgress, client.id() + " is not registered");
-    } else if (starts_ordered_ && !client.line().is_released_client() && own->health != client.health()) {
+    } else if (own->health != client.health()) {
       stage_.verdict.fail(Invariant::kHealth,
                           client.id() + " does not have the health that it reported last");
     }
@@ -411,7 +403,7 @@ bool ClientWorld::has_lock_pause() const { return cluster_->options_.node.max_lo
 void ClientWorld::check_single_holders() {
   std::map<std::string, const LockClient*> holders;
   for (const LockClient& client : lockers_) {
-    if (!client.is_safe() || !is_judged(client)) continue;
+    if (!client.is_safe()) continue;
     if (const auto [first, is_only] = holders.emplace(client.lock(), &client); !is_only) {
       stage_.verdict.fail(Invariant::kMutualExclusion, first->second->name() + " and " + client.name() +
                                                            " are both sure of " + client.lock() +
@@ -426,8 +418,7 @@ void ClientWorld::check_holders() {
     return;
   }
   for (const LockClient& client : lockers_) {
-    // After a restore, only a renewal that is judged reveals that a grant is missing.
-    if (!client.is_safe() || (restored_at_ != kNever && !is_judged(client))) continue;
+    if (!client.is_safe()) continue;
     if (!holds(client))
       stage_.verdict.fail(Invariant::kMutualExclusion,
                           client.name() + " is sure of " + client.lock() + " without holding it");
@@ -460,8 +451,7 @@ void ClientWorld::started_work(const LockClient& client) {
   const Token token = client.claim()->token();
   Token& highest = highest_tokens_[client.lock()];
   const bool is_delayed = now() >= restored_at_ && now() < restored_at_ + ttl_ / 3 && !holds(client);
-  const bool may_be_older = restored_at_ != kNever && (!is_judged(client) || is_delayed);
-  if (token <= highest && !may_be_older)
+  if (token <= highest && !is_delayed)
     stage_.verdict.fail(Invariant::kTokenOrder, client.name() + " receives a lower token of " +
                                                     client.lock() + " than an earlier holder");
   highest = std::max(highest, token);

@@ -51,7 +51,7 @@ class ClientWorld {
   void check_all_expired(const std::vector<LeaseId>& leases, const std::string& when);
   void check_no_instance_expired(const std::string& when);
   void heal_and_check();
-  void check_progress(bool has_judgements);
+  void check_progress();
   void check_health();
 
   /// Checks the holders and the claims after every event. Returns: done().
@@ -78,7 +78,6 @@ class ClientWorld {
   std::deque<LockClient> lockers_;
   std::deque<InstanceClient> instances_;
 
-  const bool starts_ordered_;  ///< the first cluster supports feature level 12 from its start
   bool has_faults_ = false;
   bool are_resting_ = false;
   bool is_healed_ = false;

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -26,10 +25,8 @@ inline bool precedes_user_setup(const state::Machine& machine) {
   return machine.backup_made() != 0 || is_new_cluster(machine);
 }
 
-/// `common_level`: the highest feature level that all members support. Requires: is_new_cluster().
-/// Returns: the next command, or nothing while `common_level` is too low to complete the setup.
-std::optional<state::Operation> next_setup_command(const InitialUsers& users, const state::Machine& machine,
-                                                   std::uint16_t common_level);
+/// Returns: the next command, or nothing if only the last rise is missing. Requires: is_new_cluster().
+std::optional<state::Operation> next_setup_command(const InitialUsers& users, const state::Machine& machine);
 
 /// Returns: the changes to propose before BeginRestored, in order. Requires: the state is a backup's.
 std::vector<auth::Change> changes_before_restore(const InitialUsers& users, const state::Machine& machine);

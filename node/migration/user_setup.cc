@@ -1,4 +1,4 @@
-#include "node/leader/user_setup.h"
+#include "node/migration/user_setup.h"
 
 #include <string>
 #include <utility>
@@ -57,11 +57,9 @@ bool is_new_cluster(const state::Machine& machine) {
   return machine.feature_level() == state::level::kUsers && machine.backup_made() == 0;
 }
 
-std::optional<state::Operation> next_setup_command(const InitialUsers& users, const state::Machine& machine,
-                                                   std::uint16_t common_level) {
-  if (common_level <= state::level::kUsers) return std::nullopt;
+std::optional<state::Operation> next_setup_command(const InitialUsers& users, const state::Machine& machine) {
   if (machine.feature_level() < state::level::kUsers) return state::RaiseFeatureLevel{state::level::kUsers};
-  if (machine.auth().mode() != auth::Mode::kOff) return state::RaiseFeatureLevel{common_level};
+  if (machine.auth().mode() != auth::Mode::kOff) return std::nullopt;
   const UserPlan plan = plan_users(users, machine.auth());
   return plan.missing.empty() ? auth::Change{AuthAction::kEnable} : plan.missing.front();
 }
