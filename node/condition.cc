@@ -45,10 +45,12 @@ Condition waits_for_founders(const Facts& facts) {
 }
 
 Condition migrating(const Facts& facts) {
-  return {std::string(kMigrating), "serves no clients until a quorum has raised the feature level from " +
-                                       std::to_string(facts.old_level) + " to " +
-                                       std::to_string(kOldestServedLevel) + "; " +
-                                       std::string(kUpgradeProcedure)};
+  return {std::string(kMigrating),
+          "serves no clients until its feature level has risen from " + std::to_string(facts.old_level) +
+              " to " + std::to_string(kOldestServedLevel) +
+              ", which needs a quorum and free disk space, and under a leader of 0.8.0 the removal of dead "
+              "members; " +
+              std::string(kUpgradeProcedure)};
 }
 
 /// Omits Space::free_bytes, which is as old as the last change of the level.

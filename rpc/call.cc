@@ -45,6 +45,8 @@ void Call::start() {
 void Call::begin() {
   if (auto accepted = check_on_arrival(context_.limits, options_, request_, routing_.route()); !accepted)
     return finish(fail(std::move(accepted.error())));
+  if (auto able = check_is_not_stranded(context_.node, request_, routing_.route()); !able)
+    return finish(fail(std::move(able.error())));
   ordering_.start();
   if (const auto* const renewal = std::get_if<KeepAlive>(&request_)) {
     if (const auto when = context_.renewal_ticks.start_of(*renewal, options_, metrics_.started()))
@@ -164,7 +166,7 @@ void Call::find_leader() {
   // The leader validates the request too, but an invalid request should not wait for an election.
   if (auto valid = validate(request_); !valid) return finish(fail(std::move(valid.error())));
   auto found = guard([this](Result<node::LeaderInfo> leader) {
-    if (!leader) return attempt_failed(std::move(leader.error()));
+    if (!leader) return attempt_failed(explain_missing_leader(context_.node, std::move(leader.error())));
     forward_to(*leader);
   });
   context_.node.when_leader_known(remaining(), std::move(found));

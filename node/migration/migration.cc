@@ -26,7 +26,7 @@ std::uint64_t restore_floor(WallTime now) {
 
 Result<void> check_can_hold_level(const state::Machine& checkpoint, std::span<const raft::Entry> log) {
   std::uint16_t stored = checkpoint.feature_level();
-  if (stored >= kOldestServedLevel || checkpoint.backup_made() != 0) return {};
+  if (stored >= kOldestServedLevel || checkpoint.backup_made() == state::kEtcdSnapshotTime) return {};
   for (const raft::Entry& entry : log) {
     if (entry.kind != raft::EntryKind::kCommand) continue;
     const Result<state::Command> command = state::decode(entry.payload);
@@ -37,12 +37,12 @@ Result<void> check_can_hold_level(const state::Machine& checkpoint, std::span<co
   const bool is_new =
       is_new_cluster(checkpoint) && (stored == state::level::kFirst || stored == state::level::kUsers);
   if (is_new || stored >= kOldestServedLevel) return {};
-  return fail(
-      Errc::kInvalidArgument,
-      "--hold-feature-level cannot keep this data at feature level " + std::to_string(stored) +
-          ", because this version serves clients only from level " + std::to_string(kOldestServedLevel) +
-          " on, and the release that wrote the data cannot open it afterward; back up the data, and start "
-          "without the option");
+  return fail(Errc::kInvalidArgument,
+              "--hold-feature-level cannot keep this data at feature level " + std::to_string(stored) +
+                  ", because this version serves clients only from level " +
+                  std::to_string(kOldestServedLevel) +
+                  " on, which older releases cannot open; back up the data, stop all members, and start "
+                  "them without the option");
 }
 
 void Migration::queue_next(WallTime now) {

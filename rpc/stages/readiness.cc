@@ -34,4 +34,23 @@ Result<void> check_is_ready(const node::Node& node, const CallOptions& options, 
   return fail(Errc::kUnavailable, "this member has not caught up with its cluster since it started");
 }
 
+Result<void> check_is_not_stranded(const node::Node& node, const Request& request, const Route& route) {
+  if (!node::needs_migration(node.machine()) || !node.freshness().leaderless || is_for_rescue(request, route))
+    return {};
+  for (const node::Condition& condition : node.conditions()) {
+    if (condition.name == node::kMigrating)
+      return fail(Errc::kUnavailable, "this member " + condition.reason);
+  }
+  return {};
+}
+
+Error explain_missing_leader(const node::Node& node, Error no_leader) {
+  if (no_leader.code != Errc::kUnavailable || !node::needs_migration(node.machine())) return no_leader;
+  for (const node::Condition& condition : node.conditions()) {
+    if (condition.name == node::kAwaitsUsers || condition.name == node::kMigrating)
+      return {Errc::kUnavailable, "this member " + condition.reason};
+  }
+  return no_leader;
+}
+
 }  // namespace holdfast::rpc

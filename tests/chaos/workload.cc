@@ -376,7 +376,8 @@ void watch_changes(const Job& job) {
       return job.history.add(record);
     }
     if (!next->has_value()) continue;
-    const auto& [type, entry] = **next;
+    const auto type = (*next)->type;
+    const auto& entry = (*next)->entry;
     Record event = record;
     event.kind = Kind::kEvent;
     event.key = entry.key;

@@ -106,7 +106,7 @@ class NewCluster(UsersCase):
             self.assertIn(status_of(cluster, "n1", *request), (500, 503), request)
         for words in (("get", "k", "--serializable"), ("put", "k", "v"), ("user", "add", "eve", "--no-password")):
             command = ClockedCommand(cluster, "--timeout", "1s", *words)
-            self.assertEqual(command.end(), 3, command.errors())
+            self.assertEqual((command.end(), "initial users" in command.errors()), (3, True), command.errors())
         with socket.socket(type=socket.SOCK_DGRAM) as dns:
             dns.settimeout(PATIENCE)
             dns.sendto(SERVICE_QUERY, ("127.0.0.1", dns_port))

@@ -17,6 +17,11 @@ DISK_MEBIBYTES = 64
 OLDEST_SERVED_LEVEL = 14
 
 
+def without_defaults(tables):
+    """A member adds a column only when it writes a row of that table, so the members' files can differ in empty columns."""
+    return {name: [{column: value for column, value in row.items() if value} for row in rows] for name, rows in tables.items()}
+
+
 class Members(Opened, Faulty):
     def __init__(self, archive):
         super().__init__(archive, 3)
@@ -69,7 +74,7 @@ class KilledMembers(checks.StoredDataTest):
         self.assertEqual(set(cluster.stop()), {0})
         first, *others = (stored.tables(cluster.data(name)) for name in cluster.names)
         for found in others:
-            self.assertEqual(found, first)
+            self.assertEqual(without_defaults(found), without_defaults(first))
 
         extra = [row for row in first["config"] if row["key"].startswith(stored.UNACKNOWLEDGED)]
         has_leader = cluster.expected["leader"] in cluster.names

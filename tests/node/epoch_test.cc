@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/leader/first_commands.h"
+#include "node/leader/epoch_start.h"
 #include "node/node.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
@@ -23,7 +23,22 @@ struct Fixture : OneNode {
                  [](const state::Reply& reply) { CHECK(reply); });
   }
 
-  Node node{options(), ports(), alone(), std::make_unique<state::Machine>()};
+  /// An earlier term has started the cluster, so this leader has nothing to announce.
+  static raft::Restored started() {
+    const Options own = options();
+    raft::Restored restored = alone();
+    restored.hard_state.term = Term(1);
+    const state::AnnounceMember self{own.raft.self, restored.membership.voters.front().name,
+                                     own.client_endpoint, state::kSupportedLevel};
+    for (const state::Operation& operation :
+         {state::Operation(self), state::Operation(state::RaiseFeatureLevel{state::kSupportedLevel})}) {
+      restored.entries.push_back({Term(1), Index(restored.entries.size() + 1), raft::EntryKind::kCommand,
+                                  state::encode({{}, {}, operation}).value()});
+    }
+    return restored;
+  }
+
+  Node node{options(), ports(), started(), std::make_unique<state::Machine>()};
 };
 
 TEST_CASE_METHOD(Fixture, "a leader that adds nothing begins no epoch") {
@@ -52,10 +67,10 @@ TEST_CASE("every leader assigns lease IDs and an epoch that JSON encodes as stri
   // One random epoch in 1,024 would lead to small lease IDs.
   for (std::uint64_t seed = 0; seed < 10'000; ++seed) {
     Proposals proposals([](const std::vector<LeaseId>&) {});
-    FirstCommands first(cluster.machine, proposals, seed, [] { return WallTime(0); });
+    EpochStart first(proposals, seed);
     first.start_leading();
     first.queued(state::GrantLease{milliseconds(1000)});
-    first.add(ClusterTime(0));
+    first.add(ClusterTime(0), WallTime(0));
     const auto begin = std::get<state::BeginEpoch>(state::decode(proposals.take_waiting().at(0))->operation);
     cluster.apply(begin);
     smallest = std::min({smallest, begin.epoch, cluster.grant(milliseconds(1000)).value()});

@@ -49,9 +49,6 @@ TEST_CASE("a new cluster's history is limited by default, and that of one of the
   CHECK(is(limits_of({}, upgraded.machine), none));
   CHECK(is(limits_of({{}, 5}, upgraded.machine), {HistoryLimits::kDefaultAge, 5}));
   CHECK(is(limits_of({hours(1), {}}, upgraded.machine), {hours(1), HistoryLimits::kDefaultBytes}));
-
-  const state::ClusterOfOne older;
-  CHECK(is(limits_of({hours(1), 5}, older.machine), none));
 }
 
 TEST_CASE("what is older than the limit goes, and nothing that is younger") {

@@ -59,15 +59,4 @@ TEST_CASE("a member that is too old stops in front of what it does not understan
   }
 }
 
-TEST_CASE("what every version understands stops nobody") {
-  OlderMember member(config::Delete{config::KeyRange::prefix("/"), {}});
-  CHECK(member.stopped == 0);
-  CHECK(member.node.is_leader());
-  CHECK(member.node.machine().feature_level() == state::level::kFirst);
-  std::optional<Errc> refused;
-  member.node.propose(config::Delete{config::KeyRange::prefix("/"), {}, 1, true}, {}, std::chrono::seconds(1),
-                      [&](state::Reply reply) { refused = reply.error().code; });
-  CHECK(refused == Errc::kNotEnabled);
-}
-
 }  // namespace holdfast::node

@@ -1,4 +1,4 @@
-#include "node/leader/first_commands.h"
+#include "node/migration/migration.h"
 #include "tests/catch.h"
 #include "tests/node/one_node.h"
 #include "tests/state/checkpoint_disk.h"
@@ -101,24 +101,19 @@ TEST_CASE_METHOD(Restored,
   node->watches().close(watch);
 }
 
-TEST_CASE_METHOD(Restored, "what is refused together begins anew together, in the same order") {
+TEST_CASE_METHOD(Restored, "a migration whose commands are refused queues them again") {
   const std::unique_ptr<state::Machine> machine = loaded();
   Proposals proposals([](const std::vector<LeaseId>&) {});
-  FirstCommands first(*machine, proposals, 1, [] { return WallTime(std::chrono::seconds(kNow)); });
-  first.start_leading();
+  const Options settings = options();
+  NullLogSink no_log;
+  Migration migration(settings, *machine, proposals, no_log);
   for (int i = 0; i < 2; ++i) {
-    CHECK(first.pressing());
-    const state::Operation put = config::Put{"/a", Blob("v"), {}, {}};
-    proposals.add(state::encode({{}, {}, put}).value(), kNever, {}, [](const state::Reply&) {});
-    first.queued(put);
-    first.add(ClusterTime(0));
-    CHECK_FALSE(first.pressing());
+    CHECK_FALSE(migration.is_in_progress());
+    migration.queue_next(seconds(kNow));
+    CHECK(migration.is_in_progress());
     const std::vector<Blob> commands = proposals.take_waiting();
-    REQUIRE(commands.size() == 3);
-    const auto operation = [&](std::size_t at) { return state::decode(commands[at])->operation; };
-    CHECK(std::get<state::BeginRestored>(operation(0)).floor == kNow << 20);
-    CHECK(std::holds_alternative<state::BeginEpoch>(operation(1)));
-    CHECK(std::holds_alternative<config::Put>(operation(2)));
+    REQUIRE(commands.size() == 1);
+    CHECK(std::get<state::BeginRestored>(state::decode(commands[0])->operation).floor == kNow << 20);
     proposals.refused({Errc::kUnavailable, "leadership is being handed over"});
   }
 }
@@ -127,9 +122,10 @@ TEST_CASE_METHOD(Restored, "two restores within one second start at different re
   const std::unique_ptr<state::Machine> machine = loaded();
   const auto floor_at = [&](milliseconds fraction) {
     Proposals proposals([](const std::vector<LeaseId>&) {});
-    FirstCommands first(*machine, proposals, 1, [fraction] { return WallTime(seconds(kNow) + fraction); });
-    first.start_leading();
-    first.add(ClusterTime(0));
+    const Options settings = options();
+    NullLogSink no_log;
+    Migration migration(settings, *machine, proposals, no_log);
+    migration.queue_next(seconds(kNow) + fraction);
     return std::get<state::BeginRestored>(state::decode(proposals.take_waiting().at(0))->operation).floor;
   };
   CHECK(floor_at(milliseconds(1)) > floor_at(milliseconds(0)) + 1000);

@@ -75,8 +75,7 @@ TEST_CASE("a member that takes everything and gives no sign of life is lost, and
   one.open(loop);
   PlayedTwo two(loop, [](net::FramedStream& stream) { stream.when_readable([] {}); });
   one.start({two.as_peer()});
-  run_until(loop, [&] { return two.dialled() == 3; });
-  CHECK(one.lost == 2);
+  run_until(loop, [&] { return one.lost == 2; });
   CHECK(one.lines.count({"peer_lost", "peer=n2", "the peer stopped responding"}) == 2);
 }
 

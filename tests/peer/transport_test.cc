@@ -262,10 +262,10 @@ TEST_CASE("a full queue drops messages and keeps memory bounded") {
   sender.max_queue_bytes = 256 * 1024;
   sender.open(loop);
   // A member that greets and then reads no more.
-  std::unique_ptr<net::FramedStream> deaf;
+  std::vector<std::unique_ptr<net::FramedStream>> accepted;
   auto listener = net::Listener::open(loop, kAnyPort, {}, [&](net::Socket socket) {
-    deaf = std::make_unique<net::FramedStream>(std::move(socket), net::FramedStreamOptions{});
-    deaf->when_readable([&] {
+    accepted.push_back(std::make_unique<net::FramedStream>(std::move(socket), net::FramedStreamOptions{}));
+    accepted.back()->when_readable([deaf = accepted.back().get()] {
       REQUIRE(deaf->take());
       REQUIRE(deaf->send(encode(hello_of(identity(2), MemberId(1)))));
     });

@@ -132,15 +132,19 @@ TEST_CASE("each leader adds to the history in an epoch of its own") {
 TEST_CASE("a leader that was refused its first command begins its epoch with the next") {
   Cluster cluster(3);
   reach_newest_level(cluster);
-  Member& leader = cluster.leader();
+  // The first leader has begun an epoch when it announced the members.
+  Member& leader = cluster.follower();
+  cluster.leader().node->transfer_leadership(leader.id, milliseconds(3000), [](const Result<void>&) {});
+  REQUIRE(cluster.run_until([&] { return leader.node->is_serving_leader(); }));
   Member& hangs = cluster.follower();
-  REQUIRE(leader.node->machine().epochs().all().empty());
+  const state::Epochs& epochs = leader.node->machine().epochs();
+  const std::uint64_t first_epoch = epochs.at(leader.node->machine().revision().next());
   hangs.alive = false;
   leader.node->transfer_leadership(hangs.id, milliseconds(3000), [](const Result<void>&) {});
   REQUIRE(leader.node->status().transferring);
   // It is asked again until the transfer is given up, or another leads.
   const auto revision = put(cluster, cluster.connect(leader).configRequest().send().getConfig(), "a", "1");
-  CHECK(leader.node->machine().epochs().at(Revision(revision)) != 0);
+  CHECK(epochs.at(Revision(revision)) != first_epoch);
 }
 
 TEST_CASE("a watch that finds nothing in a long history hears once how far it has come") {

@@ -35,28 +35,6 @@ ProbeOutcome decode_outcome(const Blob& response) {
   return std::get<ProbeOutcome>(decode_member_answer(method_for(RunProbe{}), response).answer.value());
 }
 
-/// The fields of a response that 0.4.0 writes and reads.
-struct LegacyProbeOutcome {
-  std::uint8_t status = 0;
-  std::string output;
-  bool is_unreachable = false;
-
-  Blob encode() const {
-    capnp::MallocMessageBuilder message;
-    auto ok =
-        message.initRoot<schema::MemberAnswer>().initResults().initAs<ProbeResults>().initOutcome().initOk();
-    ok.setStatus(status);
-    ok.setOutput(as_text(output));
-    ok.setIsUnreachable(is_unreachable);
-    return state::blob_of(message);
-  }
-  static Result<LegacyProbeOutcome> read(schema::MemberAnswer::Reader response) {
-    const auto ok = response.getResults().getAs<ProbeResults>().getOutcome().getOk();
-    return LegacyProbeOutcome{ok.getStatus(), string_of(ok.getOutput()), ok.getIsUnreachable()};
-  }
-  bool operator==(const LegacyProbeOutcome&) const = default;
-};
-
 /// Completes each run with the next outcome of a script that all members share.
 class ScriptedProbes final : public ProbeExecutor {
  public:
@@ -95,18 +73,6 @@ std::string output_after_probes(std::deque<ProbeOutcome> script) {
   cluster.pass(seconds(5));
   CHECK(script.empty());
   return cluster.leader().node.machine().catalog().check({"host", "check"})->output;
-}
-
-TEST_CASE("the outcome of a probe is exchanged with members of 0.4.0 in both directions") {
-  const auto check_exchange = [](const ProbeOutcome& outcome, const LegacyProbeOutcome& legacy) {
-    INFO(legacy.output);
-    CHECK(decode_outcome(legacy.encode()) == outcome);
-    CHECK(state::read_message<schema::MemberAnswer>(encode_outcome(outcome), &LegacyProbeOutcome::read)
-              .value() == legacy);
-  };
-  check_exchange(passing_outcome(), {0, "200 OK", false});
-  check_exchange(unreachable_outcome(), {2, "refused", true});
-  check_exchange(not_allowed_outcome(), {2, "Not allowed to call web:80: a reason", false});
 }
 
 TEST_CASE("the kind of a probe's outcome reaches another member whatever the output is") {

@@ -166,6 +166,13 @@ void Checker::check_leader(const Member& member, const raft::Status& status, See
   }
 }
 
+void Checker::record_commit(const raft::Entry& entry, Term term) {
+  oracle_.commit(entry);
+  committed_in_ = std::max(committed_in_, term);
+  committed_in_terms_.push_back(committed_in_);
+  committed_at_.push_back(schedule_.now());
+}
+
 void Checker::check_commit(const Member& member, const raft::Status& status, const Seen& seen) {
   Index commit = status.commit;
   const StoredLog& log = member.disk().issued();
@@ -183,14 +190,11 @@ void Checker::check_commit(const Member& member, const raft::Status& status, con
       verdict_.fail(Invariant::kStateMachineSafety, member.name() + ": commits an entry it does not have");
       return;
     }
-    oracle_.commit(*entry);
+    record_commit(*entry, status.term);
     if (entry->membership && entry->membership->is_joint()) joint = entry->index;
     if (entry->membership && status.role == raft::Role::kLeader && !entry->membership->is_joint() &&
         !has_vote(*entry->membership, member.id()))
       verdict_.count(Figure::kLeaderRemoved);
-    committed_in_ = std::max(committed_in_, status.term);
-    committed_in_terms_.push_back(committed_in_);
-    committed_at_.push_back(schedule_.now());
   }
   if (verdict_.failure()) return;
   if (news) check_quorum(commit, oracle_.entry(commit).term);

@@ -27,6 +27,8 @@ class Checker {
                     const std::vector<raft::Entry>& entries);
   /// `member` is about to give its word: its disk must have what that depends on.
   void before_send(const Member& member, const raft::Message& message);
+  /// The next entry is committed, as a member in `term` has seen.
+  void record_commit(const raft::Entry& entry, Term term);
 
  private:
   struct Seen {

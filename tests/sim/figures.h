@@ -114,7 +114,7 @@ enum class Figure : std::size_t {
 constexpr auto kFirstCatalogFigure = static_cast<std::size_t>(Figure::kKeyAcquired);
 constexpr auto kFirstClientFigure = static_cast<std::size_t>(Figure::kLeaseReused);
 constexpr auto kFirstRuleFigure = static_cast<std::size_t>(Figure::kRuleViolated);
-constexpr std::size_t kFigures = 94;
+constexpr std::size_t kFigures = 95;
 
 using Figures = std::array<std::uint64_t, kFigures>;
 

@@ -29,7 +29,8 @@ void World::write_old_logs() {
   }
   std::ranges::sort(lengths);
   oracle_.expect_old_entries(kOldTerm);
-  for (std::size_t i = 0; i < lengths[(options_.voters - 1) / 2]; ++i) oracle_.commit(log[i]);
+  for (std::size_t i = 0; i < lengths[(options_.voters - 1) / 2]; ++i)
+    checker_.record_commit(log[i], kOldTerm);
   verdict_.count(Figure::kMigrated);
 }
 

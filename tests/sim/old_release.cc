@@ -22,17 +22,17 @@ class OldLeader {
     machine_.apply_membership(Index(2), raft::all_members(members));
   }
 
-  state::Reply append(state::Operation operation) {
+  state::Applied append(state::Operation operation) {
     const Index index = machine_.applied().next();
     const ClusterTime time = machine_.time() + milliseconds(random_.below(5));
     log.push_back({kOldTerm, index, raft::EntryKind::kCommand,
                    state::encode({{}, time, std::move(operation)}).value()});
-    return machine_.apply(index, log.back().payload).reply;
+    return machine_.apply(index, log.back().payload);
   }
 
   void serve_a_request() {
     if (leases_.empty() || random_.chance(15)) {
-      const state::Reply reply = append(state::GrantLease{milliseconds(random_.between(300, 2000))});
+      const state::Reply reply = append(state::GrantLease{milliseconds(random_.between(300, 2000))}).reply;
       return leases_.push_back(std::get<state::LeaseGranted>(reply.value()).lease);
     }
     append(draw_operation(leases_[random_.below(leases_.size())], "old" + std::to_string(random_.below(4))));
