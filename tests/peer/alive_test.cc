@@ -62,7 +62,6 @@ class PlayedTwo {
     listener_ = std::move(*listener);
   }
   Peer as_peer() const { return {MemberId(2), "n2", listener_->endpoint()}; }
-  std::size_t dialled() const { return accepted_.size(); }
 
  private:
   std::vector<std::unique_ptr<net::FramedStream>> accepted_;
