@@ -63,7 +63,7 @@ class LargeValues(unittest.TestCase):
         values = {f"key/{number:05}": f"{number:05}" * 200 for number in range(12_000)}
         old = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "backup"
         old.write_bytes(lzma.decompress(OLD_BACKUP.read_bytes()))
-        with Cluster(members=1, options=("--restore", old, "--checkpoint-interval", "1h")) as cluster:
+        with Cluster(members=1, options=("--restore", old, "--checkpoint-interval", "1h", "--log-level", "debug")) as cluster:
             database = cluster.dir / "n1" / "state.db"
 
             def check_backup():
@@ -72,7 +72,7 @@ class LargeValues(unittest.TestCase):
                 self.assertEqual(dict(query(backup, "select key, cast(value as text) from config")), values)
                 return backup.stat().st_size
 
-            checkpoint(cluster)
+            cluster.await_log("n1", "event=image_written")  # the checkpoint after the rise migrates the first values
             cluster.kill("n1")
             [(migrated,)] = query(database, "select count(*) from large_values")
             self.assertTrue(0 < migrated < len(values), migrated)
