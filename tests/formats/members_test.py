@@ -115,7 +115,7 @@ class KilledMembers(checks.StoredDataTest):
                 refused = cluster.run("get", "", "--prefix", "--serializable", **alone)
                 self.assertEqual((refused.status, "stop all members" in refused.err.decode()), (3, True), refused)
                 cluster.ok("snapshot", "save", "--serializable", cluster.dir / "rescued", endpoints=cluster.endpoint("n1"))
-                self.assertEqual(cluster.ok("snapshot", "status", cluster.dir / "rescued")["feature_level"],
+                self.assertEqual(cluster.ok("snapshot", "show", cluster.dir / "rescued")["feature_level"],
                                  cluster.expected["feature_level"])
         self.check_archives(check, ARCHIVE)
 
