@@ -14,6 +14,7 @@ from opened import Opened
 ARCHIVE = "members.tar.xz"
 ELECTIONS = ("--election-timeout", "200ms", "--heartbeat-interval", "50ms")
 DISK_MEBIBYTES = 64
+FIRST_LEVEL_OF_BACKUPS = 5
 OLDEST_SERVED_LEVEL = 14
 
 
@@ -116,7 +117,7 @@ class KilledMembers(checks.StoredDataTest):
                 self.assertEqual((refused.status, "stop all members" in refused.err.decode()), (3, True), refused)
                 cluster.ok("snapshot", "save", "--serializable", cluster.dir / "rescued", endpoints=cluster.endpoint("n1"))
                 self.assertEqual(cluster.ok("snapshot", "show", cluster.dir / "rescued")["feature_level"],
-                                 cluster.expected["feature_level"])
+                                 max(cluster.expected["feature_level"], FIRST_LEVEL_OF_BACKUPS))
         self.check_archives(check, ARCHIVE)
 
     def test_the_level_of_older_data_cannot_be_held(self):

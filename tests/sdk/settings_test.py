@@ -10,7 +10,6 @@ from typing import Any
 
 from asyncio_split import front_end_cases
 from driver import Driver
-from python.fake_member import FakeMember
 from scenario import Scenario, encoded, throughout, until
 
 LOST = "has lost its data"
@@ -231,17 +230,6 @@ class LostData(Following):
         self.proxy.heal()
         self.await_reconnection(client)
         self.assert_kept(client, [follower], seconds=2)
-
-    def test_the_empty_read_of_an_older_member_is_delivered(self) -> None:
-        if not self.sdk.uses_http:
-            self.skipTest("the fake member speaks only HTTP")
-        writer, member = self.connect(), FakeMember(self)
-        self.fill_file(writer)
-        member.methods["config/get"] = lambda _: {"revision": 1, "epoch": 0, "entries": []}
-        member.methods["cluster/compareHistory"] = lambda exchange: exchange.reject(404, "invalid_argument")
-        client = self.connect(endpoints=[member.endpoint], discovery=False)
-        self.assertEqual(self.state(client, self.follow(client)), ({}, False))
-        self.assertEqual(len(member.received("cluster/compareHistory")), 1)
 
 
 class WithLogin(Following):

@@ -28,7 +28,9 @@ class ModuleTest extends ServerTestBase {
     @Test
     void aRuntimeImageWithoutOkHttpAndJUnitConnectsWithTls() throws Exception {
         String modules = compile("", "", """
+                // This request includes the loading of TLS in a new JVM, whose speed is not the subject.
                 var builder = HoldfastClient.builder().endpoints(arguments[0]);
+                builder.timeout(java.time.Duration.ofSeconds(30));
                 try (var client = builder.certs(java.nio.file.Path.of(".")).build()) {
                     client.put("key", "value");
                     System.out.print(client.get("key").orElseThrow().text());
