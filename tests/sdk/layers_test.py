@@ -30,6 +30,10 @@ class Layered(Scenario):
         until(lambda: sorted(int(one["rejectedRevision"]) for one in self.watchers()) == sorted(revisions),
               f"the watchers reject the revisions {revisions}")
 
+    def await_rejecting_watches(self, count: int) -> None:
+        """An SDK can reopen its watches at any time, and a new watch is listed before its report arrives."""
+        until(lambda: self.cluster.metric("holdfast_watches_rejecting_settings") == count, f"{count} watches reject their settings")
+
     def rejections(self) -> list[tuple[str, int]]:
         events = self.cluster.call("events/list", filter={"prefix": self.prefix})["events"]
         return [(event["key"], int(event["id"])) for event in events if event["type"] == "settingsRejected"]
@@ -146,10 +150,10 @@ class Rejections(Layered):
         self.await_rejected(first, 0)
         second = self.cluster.write({self.pay + "n": "-1"})
         self.await_rejected(second, second)
-        self.assertEqual(self.cluster.metric("holdfast_watches_rejecting_settings"), 2)
+        self.await_rejecting_watches(2)
         self.cluster.write({self.canary + "n": None, self.pay + "n": "1"})
         self.await_rejected(0, 0)
-        self.assertEqual(self.cluster.metric("holdfast_watches_rejecting_settings"), 0)
+        self.await_rejecting_watches(0)
         until(lambda: self.rejections() == [(self.pay, second), (self.canary, first)], "each rejection has one event")
 
     def test_a_client_reports_again_after_a_reconnection_and_after_a_start_from_its_file(self) -> None:
