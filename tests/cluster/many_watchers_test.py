@@ -125,23 +125,6 @@ class ManyWatchers(unittest.TestCase):
             lambda: read_until(self.member.send(30, "/v1/registry/resolve", {"service": "web"}), b"}\n"))
         self.assert_gets_are_served_during(lambda: read_until(self.member.send(30, "/prometheus/sd"), b"]\n"))
 
-    def test_ten_times_the_watchers_share_the_encoding_of_a_large_deletion(self):
-        def cost_ms(watchers):
-            request, started, received = KEY_WATCHES["/v1/config/watch"]
-            for first in range(0, 5000, 100):
-                steps = [{"put": {"key": f"k/{key}", "value": ""}} for key in range(first, first + 100)]
-                self.assertEqual(bulk.post(self.member.endpoint, "config/transact", {"transaction": {"then": steps}})[0], 200)
-            links = self.member.send(watchers, "/v1/config/watch", request)
-            read_until(links, started)
-            before = self.member.loop_ms()
-            bulk.post(self.member.endpoint, "config/delete", {"delete": {"range": {"prefix": "k/"}}})
-            read_until(links, received)
-            for link in links:
-                link.close()
-            return self.member.loop_ms() - before
-
-        self.assertLess(min(cost_ms(20) for _ in range(3)), 5 * min(cost_ms(2) for _ in range(3)))
-
     def test_service_watchers_that_do_not_read_hold_little_memory(self):
         bulk.register(self.member.endpoint, "web", 3000, pairs=16)
         before = self.member.memory_mib()

@@ -1,4 +1,4 @@
-holdfast_process_tests(cost count)
+holdfast_process_tests(cost count watchers)
 
 # What people run is what is counted: not what nobody optimised, or what a sanitizer wrote into it.
 set(skipped "")

@@ -50,13 +50,13 @@ class Cannot(Exception):
 
 
 class CountedCluster(WithUsers, Faulty):
-    """Three members, each under valgrind. Any may lead."""
+    """Members that each run under valgrind. Any may lead."""
 
     counting = False
     as_root = None
 
-    def __init__(self, program, users=False, options=(), loop_only=False):
-        super().__init__(3, options=options)
+    def __init__(self, program, users=False, options=(), loop_only=False, members=3):
+        super().__init__(members, options=options)
         self.loop_only = loop_only
         self.program = program
         self.dumps = 0
