@@ -36,8 +36,7 @@ void CallClient::on_greeting(const Result<Decoded>& response) {
   const auto* answer = std::get_if<Hello>(&*response);
   if (answer == nullptr) return give_up("the peer did not respond with a handshake");
   if (const auto mistake = mistaken(*answer, context_.self, peer_)) return give_up(*mistake);
-  // Another version may have been started there since the log's connection was made.
-  if (!answer->for_calls) return give_up("the peer's version does not support forwarded requests");
+  if (!answer->for_calls) return give_up("the peer did not accept the connection for requests");
   connected_ = true;
   dialler_.stream().set_max_frame_bytes(limits::kMaxPeerFrameBytes);
   dialler_.stream().when_readable([this] { on_answers(); });

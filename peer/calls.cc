@@ -17,9 +17,7 @@ std::uint64_t Calls::call(MemberId to, Blob call, Answered answered) {
   const std::uint64_t number = ++last_call_;
   const auto client = clients_.find(to);
   if (client == clients_.end()) {
-    fail_soon(number, std::move(answered),
-              {Errc::kUnavailable,
-               "the member is not connected, or its version does not support forwarded requests"});
+    fail_soon(number, std::move(answered), {Errc::kUnavailable, "the member is not connected"});
   } else {
     client->second->call(number, std::move(call), std::move(answered));
   }

@@ -46,8 +46,7 @@ struct Hello {
   std::string nonce = {};              ///< of a dialling side that has a shared secret
   MemoryLimit memory = {};
   std::optional<node::MemberReport> inquiry = {};  ///< if set, the connection only exchanges reports
-  std::string member_pattern = {};  ///< --member-address; empty if the sender has none, or does not send it
-  bool answers_challenges = false;
+  std::string member_pattern = {};                 ///< --member-address; empty if the sender has none
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -77,7 +77,6 @@ Hello hello_of(const Identity& self, MemberId expected, const std::vector<Peer>&
   hello.runs = self.runs;
   hello.memory = self.memory;
   hello.member_pattern = self.member_pattern;
-  hello.answers_challenges = true;
   hello.accepts_older_copy = self.accepts_older_copy;
   const auto known =
       std::find_if(peers.begin(), peers.end(), [&](const Peer& peer) { return peer.id == expected; });

@@ -97,8 +97,7 @@ Hello read_hello(schema::Hello::Reader in) {
                string_of(in.getNonce()),
                {in.getMemoryLimit(), in.getMemoryQuota()},
                in.hasInquiry() ? std::optional(read_report(in.getInquiry())) : std::nullopt,
-               tame(in.getMemberPattern(), kMaxPatternBytes),
-               in.getAnswersChallenges()};
+               tame(in.getMemberPattern(), kMaxPatternBytes)};
 }
 
 Frame encode(const Hello& hello) {
@@ -128,7 +127,7 @@ Frame encode(const Hello& hello) {
   if (!hello.nonce.empty()) out.setNonce(as_data(hello.nonce));
   if (hello.inquiry) fill_report(out.initInquiry(), *hello.inquiry);
   if (!hello.member_pattern.empty()) out.setMemberPattern(hello.member_pattern.c_str());
-  out.setAnswersChallenges(hello.answers_challenges);
+  out.setAnswersChallenges(true);
   return frame_with_checksum(builder);
 }
 

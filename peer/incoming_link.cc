@@ -221,8 +221,7 @@ std::optional<std::string> IncomingLink::receive_call(Decoded frame) {
 Refusal IncomingLink::refuse_rival(const Hello& coming, const std::string& address) {
   static_cast<void>(stream_.send(encode(SecondCopy{address})));
   const Lineage lineage = lineage_of(coming, greeting_, context_.self, owner_.peers());
-  if (greeting_.answers_challenges && lineage != Lineage::kUnknown)
-    static_cast<void>(stream_.send(encode(Challenge{run_of(coming)})));
+  if (lineage != Lineage::kUnknown) static_cast<void>(stream_.send(encode(Challenge{run_of(coming)})));
   return refuse_second_copy(coming, greeting_, lineage, stream_.remote().to_string(), answered_);
 }
 

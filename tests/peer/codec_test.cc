@@ -168,7 +168,6 @@ TEST_CASE("a challenge, its result and a pattern are decoded as they were encode
   CHECK(std::get<Refusal>(decode(encode(refusal)).value()) == refusal);
   Hello hello;
   hello.member_pattern = "n{n}.example:2380";
-  hello.answers_challenges = true;
   CHECK(std::get<Hello>(decode(encode(hello)).value()) == hello);
 }
 

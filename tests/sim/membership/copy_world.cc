@@ -124,12 +124,9 @@ void CopyWorld::copy_running_members() {
   is_automatic_ = random_.chance(50);
   install();
   const char* const pattern = is_automatic_ || random_.chance(30) ? kOriginalPattern : kCopyPattern;
-  const bool is_old = random_.chance(20);
-  if (is_old) record("worlds with old versions", "");
   Machines copies;
   for (std::size_t ordinal = 0, count = random_.chance(50) ? 1 : size_; ordinal < count; ++ordinal) {
     copies.push_back(&copy_of(ordinal, pattern));
-    copies.back()->is_old = is_old;
     run_for(0, 300);
   }
   for (Machine* const copy : copies) {
@@ -139,7 +136,7 @@ void CopyWorld::copy_running_members() {
   const auto is_marked = [](const Machine* copy) { return copy->is_marked; };
   const bool are_marked = run_until(kRejoinTimeout, [&] { return std::ranges::all_of(copies, is_marked); });
   // Copies with their own addresses can find each other before they have been challenged.
-  if (!are_marked && !is_old && (copies.size() == 1 || pattern == kOriginalPattern))
+  if (!are_marked && (copies.size() == 1 || pattern == kOriginalPattern))
     verdict_.fail(Invariant::kProgress, "a copy that dials the original cluster is not proven");
   // Only the mark keeps a copy away while its original restarts, so the operator stops the other copies.
   for (Machine* const copy : copies) network_.crash(*copy, false);
@@ -149,24 +146,14 @@ void CopyWorld::copy_running_members() {
   restart_some(copies);
 }
 
-/// Both clusters run and restart independently. An old version cannot protect against stale DNS.
+/// Both clusters run and restart independently.
 void CopyWorld::copy_to_another_pattern() {
   install();
   Machines everybody = originals_;
-  if (random_.chance(40)) {
-    record("worlds with old versions", "");
-    for (Machine* const original : originals_) {
-      if (!random_.chance(70)) continue;
-      network_.crash(*original, false);
-      original->is_old = true;
-      restart(*original, false);
-    }
-  } else {
-    network_.stale_dns_percent = 20;
-  }
+  network_.stale_dns_percent = 20;
   // Like a read replica, such a member has no pattern, is not copied, and is dialed by both clusters.
   Machine& last = *originals_.back();
-  const bool is_added_by_hand = network_.stale_dns_percent != 0 && random_.chance(50);
+  const bool is_added_by_hand = random_.chance(50);
   if (is_added_by_hand) {
     record("members without a pattern", last.label);
     network_.crash(last, false);
@@ -253,12 +240,6 @@ void CopyWorld::move_member() {
   is_automatic_ = random_.chance(30);
   install();
   const std::size_t ordinal = random_.below(size_);
-  if (random_.chance(30)) {
-    record("worlds with old versions", "");
-    Machine& peer = *originals_[(ordinal + 1) % size_];
-    peer.is_old = true;
-    restart(peer, false);
-  }
   Machine& old = *originals_[ordinal];
   network_.crash(old, random_.chance(30));
   Machine& moved = snapshot_of(ordinal);

@@ -33,7 +33,6 @@ peer::Identity identity_of(Machine& machine) {
   self.is_founder = true;
   self.runs = member.runs();
   self.state_index = greeting.info->state_index;
-  if (machine.is_old) return self;
   self.has_answered_challenge = machine.has_answered_challenge;
   self.member_pattern = machine.pattern;
   machine.addresses->set_membership(*greeting.record);
@@ -55,9 +54,7 @@ peer::Peer located_peer(Machine& machine, MemberId id) {
 }
 
 peer::Hello hello_from(Machine& machine, MemberId to) {
-  peer::Hello hello = peer::hello_of(identity_of(machine), to, located_peers(machine));
-  hello.answers_challenges = !machine.is_old;
-  return hello;
+  return peer::hello_of(identity_of(machine), to, located_peers(machine));
 }
 
 bool is_running(const Machine& machine, std::uint64_t start) {
@@ -91,10 +88,7 @@ void HandshakeNetwork::start(Machine& machine) {
   if (machine.member->up() || machine.is_marked) return;
   machine.links.clear();
   machine.has_answered_challenge = false;
-  const bool follows_pattern = !machine.pattern.empty() && !machine.is_old;
-  const bool ignores_pattern = !machine.pattern.empty() && machine.is_old;
-  machine.addresses.emplace(ignores_pattern ? decltype(machine.configured)() : machine.configured,
-                            follows_pattern);
+  machine.addresses.emplace(machine.configured, !machine.pattern.empty());
   machine.member->start();
 }
 
@@ -226,12 +220,7 @@ HandshakeNetwork::Shared HandshakeNetwork::find_rival(Machine& machine, const pe
                                                       raft::RunId dialed) const {
   const Shared there = machine.links[coming.member].incoming;
   if (!there || schedule_.now() - there->acceptor_heard >= kAliveFor) return nullptr;
-  const auto& runs = coming.runs;
-  if (machine.is_old && std::find(runs.begin(), runs.end(), peer::run_of(there->hello)) != runs.end())
-    return nullptr;
-  const bool is_refused = peer::is_second_copy(coming, there->hello, located_peers(machine),
-                                               machine.is_old ? raft::RunId() : dialed);
-  return is_refused ? there : nullptr;
+  return peer::is_second_copy(coming, there->hello, located_peers(machine), dialed) ? there : nullptr;
 }
 
 /// Follows IncomingLink::on_hello().
@@ -264,7 +253,7 @@ void HandshakeNetwork::refuse_rival(const Shared& connection, const Shared& riva
   Machine& machine = *connection->acceptor;
   const peer::Lineage lineage =
       peer::lineage_of(connection->hello, rival->hello, identity_of(machine), located_peers(machine));
-  if (rival->hello.answers_challenges && lineage != peer::Lineage::kUnknown && !machine.is_old) {
+  if (lineage != peer::Lineage::kUnknown) {
     to_dialer(rival, [this, rival, run = peer::run_of(connection->hello)] {
       rival->dialer->has_answered_challenge = true;
       to_acceptor(rival, [rival, run] { rival->answered.add(run); });
@@ -281,8 +270,7 @@ void HandshakeNetwork::receive_refusal(const Shared& connection, const peer::Ref
   if (machine.links[connection->hello.expected].outgoing != connection) return;
   close_outgoing(machine, connection->hello.expected);
   const peer::Peer dialed = located_peer(machine, connection->hello.expected);
-  if (machine.is_old || machine.is_marked || !peer::proves_copy(refusal, identity_of(machine), dialed))
-    return;
+  if (machine.is_marked || !peer::proves_copy(refusal, identity_of(machine), dialed)) return;
   machine.is_marked = true;
   on_proven_copy(machine);
   schedule_.after(Duration(0), [this, &machine] { crash(machine, false); });

@@ -44,10 +44,9 @@ struct Machine {
   bool is_original = true;
   std::string location;  ///< the address that leads to this machine
 
-  // Its options and its version.
+  // Its options.
   std::string pattern;  ///< empty for a static member
   std::map<std::string, Endpoint> configured;
-  bool is_old = false;  ///< it sends no pattern, dials the recorded addresses, and knows no challenges
 
   bool is_marked = false;  ///< as a proven copy, on its disk
 

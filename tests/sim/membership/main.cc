@@ -42,7 +42,6 @@ Coverage coverage_of_copies() {
       {"returns to the old machine", 2},
       {"rivalries", 5},
       {"rollbacks", 5},
-      {"worlds with old versions", 10},
   };
 }
 
