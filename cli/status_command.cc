@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/command.h"
 #include "cli/guard/boot_clock.h"
+#include "cli/newest_log.h"
 #include "cli/quoted_text.h"
 #include "cli/table.h"
 #include "cli/users/user_commands.h"
@@ -230,24 +231,6 @@ int status(Context& context, const NoArguments&) {
 struct HealthArguments {
   bool alive = false;
 };
-
-/// The best survivor for --force-new-cluster. Null if any member that responded has a leader, or has a log
-/// but does not report it, like a member of 0.1.0.
-const client::EndpointHealth* newest_log(const std::vector<client::EndpointHealth>& endpoints) {
-  const auto position = [](const client::EndpointHealth& one) {
-    return std::pair(one.last_term, one.last_index);
-  };
-  const client::EndpointHealth* newest = nullptr;
-  for (const client::EndpointHealth& endpoint : endpoints) {
-    // A member without a log reports why it has none, and an endpoint without a member is unreachable.
-    const auto is_no_leader = [](const client::Condition& one) { return one.name == "no_leader"; };
-    if (endpoint.last_index == 0 && std::ranges::all_of(endpoint.conditions, is_no_leader)) return nullptr;
-    if (endpoint.last_index == 0) continue;
-    if (std::ranges::count(endpoint.conditions, "no_leader", &client::Condition::name) == 0) return nullptr;
-    if (!newest || position(endpoint) > position(*newest)) newest = &endpoint;
-  }
-  return newest;
-}
 
 std::string format_text(const std::vector<client::EndpointHealth>& endpoints) {
   Table table({"ENDPOINT", "MEMBER", "CONDITION"});
