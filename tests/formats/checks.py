@@ -18,7 +18,8 @@ class StoredDataTest(unittest.TestCase):
     def check_archives(self, check, *names):
         """Calls `check` with the releases' archives of these names. The checks mostly wait, so several run at a time."""
         archives = sorted(archive for name in names for archive in FOLDER.glob(f"*/{name}"))
-        self.assertTrue(archives)
+        releases = {path.name for path in FOLDER.glob("0.*")} - ({"0.1.0"} if names == ("backup.tar.xz",) else set())
+        self.assertEqual({archive.parent.name for archive in archives}, releases)
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             results = {str(archive.relative_to(FOLDER)): pool.submit(check, archive) for archive in archives}
             for name, result in results.items():
