@@ -1,4 +1,5 @@
 holdfast_process_tests(cost count watchers)
+set_tests_properties("cost: watchers" PROPERTIES RUN_SERIAL ON)
 
 # What people run is what is counted: not what nobody optimised, or what a sanitizer wrote into it.
 set(skipped "")
