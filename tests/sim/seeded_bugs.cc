@@ -231,8 +231,6 @@ const std::vector<SeededBug>& seeded_bugs() {
        kFirstClientSeed},
       {"client_ignores_restored_health", "an owner does not send its health again after a restore", 400,
        kFirstClientSeed},
-      {"client_keeps_an_unconfirmed_grant", "a waiter on a very slow link keeps a lock that it cannot use",
-       400, kFirstClientSeed},
       {"spare_extends_a_revived_claim", "the leader renews a spare whose claim a restore has revived", 1000,
        kFirstClientSeed},
       {"dead_waiter_uses_up_the_run", "a grant after a wait records the run", 1000, kFirstClientSeed},

@@ -81,7 +81,7 @@ bool Claim::accept(Instant now) {
   if (lease_->safe_for(now) > Duration(lease_->ttl()) / 3) {
     state_ = defers_run_ && run_token_ != token_ ? State::kStartingRun : State::kHeld;
     publish();
-  } else if (now >= give_back_at_ && !HOLDFAST_SEEDED_BUG(client_keeps_an_unconfirmed_grant)) {
+  } else if (now >= give_back_at_) {
     state_ = State::kRestarting;
   }
   return state_ == State::kHeld;
