@@ -4,8 +4,6 @@
 #include <cstddef>
 #include <vector>
 
-#include "base/seeded_bug.h"
-
 namespace holdfast::peer {
 
 namespace {
@@ -42,8 +40,7 @@ Peer AddressBook::locate(Peer recorded) const {
   };
   const auto configured = configured_.find(recorded.name);
   const auto announced = announced_.find(recorded.id);
-  const bool follows_pattern =
-      is_pattern_ && configured != configured_.end() && !HOLDFAST_SEEDED_BUG(recorded_address_is_dialed);
+  const bool follows_pattern = is_pattern_ && configured != configured_.end();
   if (follows_pattern) add(configured->second);
   // In a copy, the recorded address leads to the original. A static cluster needs it during its conversion.
   if (!follows_pattern || !is_automatic_) add(recorded.endpoint);

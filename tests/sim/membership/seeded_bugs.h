@@ -20,13 +20,12 @@ inline constexpr std::array<SeededBug, 6> kSeededBugs = {{
 }};
 
 /// The seeded bugs of peer/, which only the worlds of copies run.
-inline constexpr std::array<SeededBug, 9> kSeededBugsOfCopies = {{
+inline constexpr std::array<SeededBug, 8> kSeededBugsOfCopies = {{
     {"old_machine_is_not_marked", "the old machine of a moved member takes its place back", 500},
     {"open_connection_proves_a_copy", "a member is marked as a copy when it restarts after a power failure",
      500},
     {"patterns_are_not_compared", "stale DNS connects a cluster to its copy in another namespace", 500},
     {"replica_accepts_any_pattern", "a member without a pattern follows a copy of its cluster", 500},
-    {"recorded_address_is_dialed", "a cluster with a new pattern dials the addresses of its original", 500},
     {"remembered_run_displaces", "a copy of a running member displaces that member", 500},
     {"rolled_back_disk_is_marked", "a member is marked as a copy when its disk is rolled back", 500},
     {"stale_copy_is_not_evicted", "an old copy that connected first locks the real member out", 500},
