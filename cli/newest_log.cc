@@ -11,7 +11,7 @@ const client::EndpointHealth* newest_log(const std::vector<client::EndpointHealt
   };
   const client::EndpointHealth* newest = nullptr;
   for (const client::EndpointHealth& endpoint : endpoints) {
-    // A member without a log reports why it has none, and an endpoint without a member is unreachable.
+    // A member without a log reports the reason, and an endpoint without a member is unreachable.
     const auto is_no_leader = [](const client::Condition& one) { return one.name == "no_leader"; };
     if (endpoint.last_index == 0 && std::ranges::all_of(endpoint.conditions, is_no_leader)) return nullptr;
     if (endpoint.last_index == 0) continue;

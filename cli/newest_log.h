@@ -6,8 +6,8 @@
 
 namespace holdfast::cli {
 
-/// The best survivor for --force-new-cluster. Null if any member that responded has a leader, or has a log
-/// but does not report it, like a member of 0.1.0.
+/// The best survivor for --force-new-cluster. Null if any member that responded has a leader, or omits
+/// the position of an existing log, as a member of 0.1.0 does.
 const client::EndpointHealth* newest_log(const std::vector<client::EndpointHealth>& endpoints);
 
 }  // namespace holdfast::cli

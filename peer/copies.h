@@ -10,7 +10,7 @@
 /// Ref: docs/internals/design.md#copies
 namespace holdfast::peer {
 
-/// Returns: the run of the process that sent the Hello, or zero if it names none.
+/// Returns: the run of the process that sent the Hello, or zero if the Hello lists no runs.
 raft::RunId run_of(const Hello& hello);
 
 /// Whether `coming` must be refused, because `there` is connected as the same member and is responding.

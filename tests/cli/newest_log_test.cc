@@ -34,7 +34,7 @@ TEST_CASE("no log is the newest while a member has a leader") {
 }
 
 // Forcing a new cluster from the stale member "a" would lose the writes that only "b" has.
-TEST_CASE("no log is the newest beside a member that does not report its log") {
+TEST_CASE("no log is the newest if a member omits the log position") {
   const std::string condition = GENERATE("", "no_leader");
   CHECK(survivor({responding("a", 2, 9), responding("b", 0, 0, condition)}) == "none");
 }

@@ -31,7 +31,7 @@ class Layered(Scenario):
               f"the watchers reject the revisions {revisions}")
 
     def await_rejecting_watches(self, count: int) -> None:
-        """An SDK can reopen its watches at any time, and a new watch is listed before its report arrives."""
+        """An SDK can reopen a watch at any time, and the new watch is listed before the SDK's report arrives."""
         until(lambda: self.cluster.metric("holdfast_watches_rejecting_settings") == count, f"{count} watches reject their settings")
 
     def rejections(self) -> list[tuple[str, int]]:

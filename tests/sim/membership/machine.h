@@ -44,7 +44,7 @@ struct Machine {
   bool is_original = true;
   std::string location;  ///< the address that leads to this machine
 
-  // Its options.
+  // The member's options.
   std::string pattern;  ///< empty for a static member
   std::map<std::string, Endpoint> configured;
 
