@@ -127,7 +127,7 @@ Frame encode(const Hello& hello) {
   if (!hello.nonce.empty()) out.setNonce(as_data(hello.nonce));
   if (hello.inquiry) fill_report(out.initInquiry(), *hello.inquiry);
   if (!hello.member_pattern.empty()) out.setMemberPattern(hello.member_pattern.c_str());
-  out.setAnswersChallenges(true);
+  out.setAnswersChallenges(true);  // 0.8.0 challenges only the senders that set this flag
   return frame_with_checksum(builder);
 }
 
